@@ -34,6 +34,7 @@ pub(crate) use self::{
     accounts::TokenFileError,
     backoff::{RATE_LIMIT_WAIT_MAX, RETRY_WAIT_MAX},
     effect::{Failure, FailureScope, Polled, Progress, SentMessage},
+    plan::Role,
     state::IntentWrite,
 };
 pub use self::{
@@ -140,9 +141,14 @@ impl Deliveries {
 
     /// Begins a delivery. Poll afterwards.
     pub fn open(&mut self, now: Instant, plan: Plan) -> DeliveryId {
+        self.open_as(now, Role::of(plan.errand), plan)
+    }
+
+    /// Like [`open`](Self::open), with a role that the plan's purpose does not imply.
+    pub(crate) fn open_as(&mut self, now: Instant, role: Role, plan: Plan) -> DeliveryId {
         let id = DeliveryId(self.next_id.next());
         let due = plan.due;
-        self.table.insert(id, Box::new(Delivery::new(now, plan)));
+        self.table.insert(id, Box::new(Delivery::new(now, plan, role)));
         if due <= now {
             self.emit(Effect::Decide(id));
         } else {
@@ -528,7 +534,8 @@ impl Deliveries {
         };
         let delivery = self.withdraw(now, id)?;
         let deadline = now + delivery.time_limit;
-        let id = self.open(now, Plan { integration, due: now, deadline, ..delivery.plan });
+        let plan = Plan { integration, due: now, deadline, ..delivery.plan };
+        let id = self.open_as(now, delivery.role, plan);
         // The canceled request may have been received.
         self.table.get_mut(&id).expect("just opened").is_unconfirmed = delivery.is_unconfirmed;
         Some(id)
@@ -550,8 +557,10 @@ impl Deliveries {
     #[must_use = "effects must be carried out"]
     pub fn poll(&mut self) -> Option<Effect> {
         loop {
-            if let Progress::Effect(effect) = self.effects.pop_front()? {
-                return Some(effect);
+            match self.effects.pop_front()? {
+                Progress::Effect(effect) => return Some(effect),
+                Progress::Finished(_, finished) => return Some(Effect::Finished(finished)),
+                _ => {}
             }
         }
     }
@@ -570,6 +579,11 @@ impl Deliveries {
     /// Returns a delivery's plan.
     pub fn plan(&self, id: DeliveryId) -> Option<&Plan> {
         self.table.get(&id).map(|delivery| &delivery.plan)
+    }
+
+    /// Returns the role of a delivery that has not ended.
+    pub(crate) fn role(&self, id: DeliveryId) -> Option<Role> {
+        self.table.get(&id).map(|delivery| delivery.role)
     }
 
     /// Returns the deliveries that wait for a decision.
@@ -723,7 +737,8 @@ impl Deliveries {
         if let Some(poll) = delivery.poll {
             return self.report_poll(id, *poll, retry("no response in time"));
         }
-        self.emit(Effect::Finished(Box::new(delivery.finished(id, end, now))));
+        let role = delivery.role;
+        self.effects.push_back(Progress::Finished(role, Box::new(delivery.finished(id, end, now))));
     }
 
     /// Removes a delivery and aborts its current operation.

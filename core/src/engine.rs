@@ -167,11 +167,13 @@ impl Engine {
         if self.deadline().is_some_and(|deadline| deadline.at <= now.instant) {
             self.handle(now, Input::Timeout);
         }
-        let mut run = 0;
+        let mut light_jobs = 0;
         while let Some(output) = self.poll() {
             match output {
-                Output::Work(id, work) if run < LIGHT_WORK_PER_TURN_MAX && work.is_light() => {
-                    run += 1;
+                Output::Work(id, work)
+                    if light_jobs < LIGHT_WORK_PER_TURN_MAX && work.is_light() =>
+                {
+                    light_jobs += 1;
                     let done = executor.run(work);
                     self.handle(now, Input::Worked(id, done));
                 }
@@ -185,8 +187,9 @@ impl Engine {
     /// for simulations, between two turns.
     #[doc(hidden)]
     pub fn assert_invariants(&mut self) {
-        // A start and a reload give the pending alerts to their carriers over several turns.
-        let is_idle = self.deadline().is_none_or(|it| it.at > self.now.instant);
+        // After a start or a reload, it takes several turns until every pending alert is in a
+        // delivery, or in a group or a digest that will flush.
+        let is_idle = self.deadline().is_none_or(|deadline| deadline.at > self.now.instant);
         if is_idle && self.phase() == Phase::Running {
             let Parts { cx, notifier, .. } = self.parts(self.now);
             self_check::assert_pages_are_carried(&cx, notifier);
@@ -213,17 +216,11 @@ impl Engine {
         {
             self.notifier.catch_up(self.now.instant, now.instant);
         }
-        let before = core::mem::replace(&mut self.now, now).wall;
-        match self.state.wake_up(now.wall).filter(|_| self.phase() != Phase::Stopping) {
-            Some(true) => {
-                let has_changed = self.resume_alerts(now, before, before);
-                self.report(now, &Observation::Extended(has_changed));
-            }
-            Some(false) if self.state.take_expired(now.wall) => self.note_running(now),
-            Some(false) => {
-                self.storage.note_routine_timer(now.instant, self.state.downtime().mark(now.wall))
-            }
-            None => {}
+        let last_input_at = core::mem::replace(&mut self.now, now).wall;
+        if let Some(was_paused) = self.state.wake_up(now.wall)
+            && self.phase() != Phase::Stopping
+        {
+            self.on_wake_up(now, last_input_at, was_paused);
         }
         if let Some(input) = self.reloader.postpone(input) {
             self.take(now, input);
@@ -261,7 +258,7 @@ impl Engine {
         if let Some(backlog) = self.scheduler.backlog_deadline(self.now.instant) {
             return Some(backlog);
         }
-        let always = earliest_of([
+        let even_when_stopping = earliest_of([
             self.replication.deadline(),
             self.notifier.deadline(),
             self.storage.deadline(),
@@ -271,7 +268,8 @@ impl Engine {
             return None;
         }
         if phase == Phase::Stopping {
-            return earliest_of([self.scheduler.shutdown_deadline(self.now.instant), always]);
+            let shutdown = self.scheduler.shutdown_deadline(self.now.instant);
+            return earliest_of([shutdown, even_when_stopping]);
         }
         let group = self.state.groups().next_at();
         let group = group.map(|at| Deadline { at, reason: Reason::Group });
@@ -282,7 +280,7 @@ impl Engine {
             self.dispatcher.deadline(self.now),
             self.state.downtime().deadline(self.now),
             self.storage.next_round(),
-            always,
+            even_when_stopping,
         ])
     }
 
@@ -368,8 +366,8 @@ impl Engine {
     /// its next checkpoint. Poll afterwards.
     #[doc(hidden)]
     pub fn set_volume(&mut self, volume: Volume) {
-        let (alerts, is_saving) =
-            (self.state.alerts().len(), self.storage.is_saving() && self.storage.error().is_none());
+        let alerts = self.state.alerts().len();
+        let is_saving = self.storage.is_saving() && self.storage.error().is_none();
         let space = self.storage.space_mut();
         space.on_measured(volume);
         self.observers.metrics_mut().journal.set_space(
@@ -378,7 +376,7 @@ impl Engine {
             space.reserve(alerts),
         );
         // A checkpoint in progress uses the reserve.
-        if let Some(history) = self.observers.history_mut().filter(|_| !is_saving) {
+        if !is_saving && let Some(history) = self.observers.history_mut() {
             history.fit(self.now, volume, space.shortage(alerts), &mut self.effects);
         }
     }
@@ -387,11 +385,12 @@ impl Engine {
     /// earlier ones can still make room for it: the journal has failed, and no history is left.
     #[doc(hidden)]
     pub fn replaceable_journal(&self) -> Option<u64> {
-        self.storage.failed_journal().filter(|_| !self.has_history())
+        let first_uncovered = self.storage.failed_journal()?;
+        (!self.has_history()).then_some(first_uncovered)
     }
 
     fn has_history(&self) -> bool {
-        self.observers.history().is_some_and(|it| it.size().bytes > 0)
+        self.observers.history().is_some_and(|history| history.size().bytes > 0)
     }
 
     /// Keeps rotated OAuth2 refresh tokens across restarts. Call it before the first input, with
@@ -434,7 +433,7 @@ impl Engine {
 
     #[inline]
     fn phase(&self) -> Phase {
-        // A shutdown ends a regrouping first.
+        // Both hold only within `on_shutdown`, which must see the regrouping in order to end it.
         if self.reloader.is_regrouping() {
             Phase::Regrouping
         } else if self.scheduler.is_shutting_down() {
@@ -444,9 +443,24 @@ impl Engine {
         }
     }
 
-    /// Passes an input to its component, and what follows from it to the others.
+    /// Handles a wake-up that was set for the time at which alerts expire.
+    fn on_wake_up(&mut self, now: Now, last_input_at: Timestamp, was_paused: bool) {
+        if was_paused {
+            // Senders could not renew their alerts while the process was paused.
+            let has_changed = self.resume_alerts(now, last_input_at, last_input_at);
+            self.report(now, &Observation::Extended(has_changed));
+        } else if self.state.take_expired(now.wall) {
+            // Without this record, a restart would extend the expired alert as one that was still
+            // firing when the process stopped.
+            self.note_running(now);
+        } else {
+            self.storage.note_routine_timer(now.instant, self.state.downtime().mark(now.wall));
+        }
+    }
+
+    /// Passes an input to its component, and the resulting changes to the other components.
     fn take(&mut self, now: Now, input: Input) {
-        let delivers = input.is_for_deliveries() || matches!(input, Input::Shutdown);
+        let affects_deliveries = input.is_for_deliveries() || matches!(input, Input::Shutdown);
         match input {
             Input::Appended(id, result) => self.on_appended(now, id, result),
             Input::Audit(_)
@@ -471,7 +485,7 @@ impl Engine {
             }
             Input::Globbed(id, files) => {
                 let loading = self.reloader.on_templates(id, files, &mut self.effects);
-                self.on_loading(now, loading, ("templates", id.0));
+                self.on_loading(now, loading, "templates", id.0);
             }
             Input::Recorded(id, result) if History::owns(id) => {
                 if let Some(history) = self.observers.history_mut() {
@@ -499,10 +513,9 @@ impl Engine {
                             &mut self.effects,
                         )
                     }
-                    Requester::Recorder => self
-                        .observers
-                        .recorder_mut()
-                        .is_some_and(|it| it.on_sent(now, id, &result, &mut self.effects)),
+                    Requester::Recorder => self.observers.recorder_mut().is_some_and(|recorder| {
+                        recorder.on_sent(now, id, &result, &mut self.effects)
+                    }),
                     Requester::Deliveries | Requester::Reload | Requester::WhatIf => {
                         self.observers.trace_response(now, id, &result);
                         self.notifier.deliveries_mut().on_sent(self.effects.ids(), id, result)
@@ -512,7 +525,6 @@ impl Engine {
                     self.ignore("exchange", id.0);
                 }
             }
-
             Input::Served(served) => self.observers.trace_served(now, &served),
             Input::Shutdown => self.on_shutdown(now),
             Input::Stream(id, event) => {
@@ -521,10 +533,10 @@ impl Engine {
             Input::Timeout => self.on_timeout(now),
             Input::Worked(id, done) => self.on_worked(now, id, done),
         }
-        self.drain(now, if delivers { Scope::Deliveries } else { Scope::Changes });
+        self.drain(now, if affects_deliveries { Scope::Deliveries } else { Scope::Changes });
     }
 
-    /// Handles a request. That of a user is limited to the user's scopes, and audited.
+    /// Handles a request. If it has an actor, it is limited to the actor's scopes, and audited.
     fn on_request(
         &mut self,
         now: Now,
@@ -539,11 +551,11 @@ impl Engine {
         if actor.is_some() {
             match &handled {
                 Ok(Handled::Started) => self.auditor.defer(id),
-                Ok(Handled::Done(it) | Handled::Journaled(Ok(it), _)) => {
-                    self.auditor.end(now.instant, Ok(it))
+                Ok(Handled::Done(response) | Handled::Journaled(Ok(response), _)) => {
+                    self.auditor.end(now.instant, Ok(response))
                 }
-                Ok(Handled::Journaled(Err(it), _)) | Err(it) => {
-                    self.auditor.end(now.instant, Err(it))
+                Ok(Handled::Journaled(Err(error), _)) | Err(error) => {
+                    self.auditor.end(now.instant, Err(error))
                 }
             }
             self.report_audit(now);
@@ -561,10 +573,9 @@ impl Engine {
     }
 
     fn report_audit(&mut self, now: Now) {
-        self.auditor
-            .take_records()
-            .iter()
-            .for_each(|it| self.report(now, &Observation::Audited(it)));
+        for record in &self.auditor.take_records() {
+            self.report(now, &Observation::Audited(record));
+        }
     }
 
     fn admit(
@@ -576,6 +587,7 @@ impl Engine {
         if self.phase() == Phase::Stopping {
             return Err(RequestError::Stopping);
         }
+        // The configuration has access rules, but the runtime does not apply them.
         if !self.auditor.trusts_requests() && self.access_rules().is_some() {
             return Err(RequestError::Unchecked);
         }
@@ -611,10 +623,10 @@ impl Engine {
             Request::PostAlerts(batch) => self.post_alerts(now, &batch),
             Request::PutSilence(draft) => self.put_silence(now, *draft),
             Request::PutSilences(drafts) => self.put_silences(now, drafts),
-            // Only under access rules does a request have an actor.
+            // An anonymous client under access rules. Without rules, a request has no actor.
             Request::Reload { dry_run: false }
                 if self.settings.config_auto_reload
-                    && actor.is_some_and(|it| it.user().is_none()) =>
+                    && actor.is_some_and(|actor| actor.user().is_none()) =>
             {
                 self.reloader.reload(Trigger::Sidecar(id), &self.settings, &mut self.effects);
                 Handled::Started
@@ -628,7 +640,8 @@ impl Engine {
                 started.map(|()| Handled::Started).map_err(RequestError::ReceiverTest)?
             }
             Request::WhatIf(request) => {
-                let (config, settings) = (self.state.config(), &self.settings);
+                let config = self.state.config();
+                let settings = &self.settings;
                 self.observers.on_what_if(now, id, request, config, settings, &mut self.effects);
                 Handled::Started
             }
@@ -700,13 +713,13 @@ impl Engine {
             Requester::Reload => {
                 let loading =
                     self.reloader.on_config_read(id, content, &self.settings, &mut self.effects);
-                self.on_loading(now, loading, ("file", id.0));
+                self.on_loading(now, loading, "file", id.0);
                 true
             }
             Requester::Recorder => self
                 .observers
                 .recorder_mut()
-                .is_some_and(|it| it.on_read(now, id, &content, &mut self.effects)),
+                .is_some_and(|recorder| recorder.on_read(now, id, &content, &mut self.effects)),
             Requester::WhatIf => {
                 self.observers.on_history_read(id, content, &mut self.effects);
                 true
@@ -730,14 +743,11 @@ impl Engine {
                 if let Some(warnings) = step.attempt.take_warnings() {
                     self.report(now, &Observation::ServiceWarned(&warnings));
                 }
-                let failures = replaced.as_ref().map_or(&[][..], |it| &it.texts);
+                let failures = replaced.as_ref().map_or(&[][..], |replaced| &replaced.texts);
                 self.notifier.record_step(id, &step.attempt, failures);
-                if !self.notifier.deliveries_mut().on_worked(
-                    now.instant,
-                    self.effects.ids(),
-                    id,
-                    *step,
-                ) {
+                let deliveries = self.notifier.deliveries_mut();
+                let is_awaited = deliveries.on_worked(now.instant, self.effects.ids(), id, *step);
+                if !is_awaited {
                     self.ignore("step", id.number());
                 }
                 self.storage.save_tokens(self.notifier.deliveries_mut(), &mut self.effects);
@@ -746,7 +756,7 @@ impl Engine {
             WorkResult::Config(result) => {
                 let loading =
                     self.reloader.on_parsed(id, *result, &self.settings, &mut self.effects);
-                self.on_loading(now, loading, ("configuration", id.number()));
+                self.on_loading(now, loading, "configuration", id.number());
             }
             WorkResult::DryRun(report) => {
                 if !self.reloader.reply_to_dry_run(id, &Ok(report), &mut self.effects) {
@@ -767,8 +777,8 @@ impl Engine {
             WorkResult::Records(records, source) => {
                 self.begin_task(now, Task::Merge { records, source, work: id });
             }
-            WorkResult::State(state) => {
-                self.with_cluster(now, |cluster, at| cluster.give_state(at, state.0));
+            WorkResult::State(EncodedState(chunk)) => {
+                self.with_cluster(now, |cluster, at| cluster.give_state(at, chunk));
             }
             WorkResult::StreamRead(read) => {
                 self.with_cluster(now, |cluster, at| cluster.on_read(at, *read))
@@ -896,6 +906,7 @@ impl Engine {
         if let Some((id, step)) = self.storage.next_step(self.now.instant) {
             return Some(Output::Work(id, Work::Step(step)));
         }
+        // The journal has failed, and that has not been reported yet.
         if self.storage.error().is_some() && !self.observers.metrics().journal.has_failed() {
             self.on_journal_failed(self.now);
             return self.effects.pop();
@@ -909,17 +920,16 @@ impl Engine {
     }
 
     fn on_appended(&mut self, now: Now, id: AppendId, result: Result<(), String>) {
-        match self.storage.on_appended(now.instant, id, result) {
-            None => self.ignore("append", id.0),
-            Some(true) => {
-                self.storage.release_acks(now.instant, &mut self.effects);
-                if self.storage.is_journal_full(self.state.alerts().len())
-                    && self.phase() == Phase::Running
-                {
-                    self.checkpoint();
-                }
-            }
-            Some(false) => self.on_journal_failed(now),
+        let Some(has_succeeded) = self.storage.on_appended(now.instant, id, result) else {
+            return self.ignore("append", id.0);
+        };
+        if !has_succeeded {
+            return self.on_journal_failed(now);
+        }
+        self.storage.release_acks(now.instant, &mut self.effects);
+        if self.storage.is_journal_full(self.state.alerts().len()) && self.phase() == Phase::Running
+        {
+            self.checkpoint();
         }
     }
 
@@ -942,7 +952,8 @@ impl Engine {
     /// Starts a checkpoint. Returns `false` if one is already in progress.
     fn checkpoint(&mut self) -> bool {
         self.mark_refired(self.now);
-        let (alerts, is_last) = (self.state.alerts(), self.scheduler.is_shutting_down());
+        let alerts = self.state.alerts();
+        let is_last = self.scheduler.is_shutting_down();
         let Some(journal) = self.storage.begin_checkpoint(alerts, is_last) else { return false };
         self.storage.retry_tokens(self.notifier.deliveries_mut(), &mut self.effects);
 
@@ -983,12 +994,10 @@ impl Engine {
     }
 
     fn on_saved(&mut self, now: Now, id: SaveId, result: Result<(), String>) {
-        if self.storage.on_tokens_saved(
-            id,
-            &result,
-            self.notifier.deliveries_mut(),
-            &mut self.effects,
-        ) {
+        let deliveries = self.notifier.deliveries_mut();
+        let is_token_file =
+            self.storage.on_tokens_saved(id, &result, deliveries, &mut self.effects);
+        if is_token_file {
             return;
         }
         if !self.storage.on_saved(now.instant, id, result.is_ok()) {
@@ -1014,8 +1023,8 @@ impl Engine {
 
     /// Removes the journal files that a checkpoint covers, and reports a recovery of the journal.
     fn on_checkpoint_ended(&mut self, now: Now, ok: bool) {
-        let (old, has_recovered) = self.storage.end_checkpoint(now, ok);
-        self.effects.extend(old.into_iter().map(Output::Remove));
+        let (covered_files, has_recovered) = self.storage.end_checkpoint(now, ok);
+        self.effects.extend(covered_files.into_iter().map(Output::Remove));
         if has_recovered {
             self.report(now, &Observation::JournalRecovered);
         }
@@ -1067,11 +1076,10 @@ impl Engine {
                 if next < self.state.groups().end() {
                     return Some(Task::Reconfigure { changed, next, then_rejoins });
                 }
-                self.run_batch(
-                    now,
-                    then_rejoins
-                        .then_some(Task::RejoinResolved { next: 0, ends_cluster_wait: false })?,
-                )
+                if !then_rejoins {
+                    return None;
+                }
+                self.run_batch(now, Task::RejoinResolved { next: 0, ends_cluster_wait: false })
             }
             Task::RejoinResolved { next, ends_cluster_wait } => {
                 let indexes = batch.next(next, self.state.alerts().end());
@@ -1083,7 +1091,8 @@ impl Engine {
                 if ends_cluster_wait {
                     self.notifier.settle(now.instant);
                     self.report(now, &Observation::Noted(&Detail::Settled));
-                    // Before the waiting deliveries decide, or a new firing would be sent twice.
+                    // This begins the new firings of restored alerts. If the deliveries that waited
+                    // for the cluster decided first, such a firing would be sent twice.
                     self.check_sync(now);
                 }
                 None
@@ -1190,11 +1199,10 @@ impl Engine {
         self.on_call.stop(now, &mut self.records);
         self.auditor.on_shutdown();
         self.report_audit(now);
-        // A replay ends at the next record.
+        // A replay of history ends at the `Stopping` record, so all changes must precede it.
         self.drain(now, Scope::Changes);
         self.report(now, &Observation::Noted(&Detail::Stopping));
-        self.notifier.stop();
-        self.notifier.stop_following(now.instant);
+        self.notifier.stop(now.instant);
         for call in self.reloader.give_up() {
             self.effects.push(Output::Response(call, Err(RequestError::Stopping)));
         }
@@ -1234,7 +1242,8 @@ impl Engine {
         }
         let waited = waited.unwrap_or_default();
         self.observers.limit_drain(waited, &mut self.effects);
-        if !self.observers.is_idle() || (self.storage.is_saving_tokens() && waited < EVENT_DRAIN) {
+        let awaits_tokens = self.storage.is_saving_tokens() && waited < EVENT_DRAIN;
+        if !self.observers.is_idle() || awaits_tokens {
             return;
         }
         self.scheduler.on_drained();

@@ -10,6 +10,7 @@ pub use self::{
     table::{Groups, Placed},
 };
 use crate::{
+    alert::Store,
     id::{AlertId, FlushId, GroupId, RouteId},
     label::Labels,
     time::{Instant, Timestamp},
@@ -86,6 +87,55 @@ pub struct FlushInProgress {
     /// Whether the group's next tick fell due while this flush was still in progress. Only
     /// [`Groups::pop_due`] sets it; the node flushes a busy group at once instead.
     pub overdue: bool,
+}
+
+/// Why the resolved alerts of a flush stay in their group although no delivery has failed. A later
+/// flush finds them again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum KeepResolved {
+    /// One resolved while it was pending. It is sent as firing first, and as resolved afterwards.
+    PageIsPending,
+    /// A reload has made the page of one pending after the flush began.
+    PageMovedHere,
+    /// A route with the same group key has to notify a person of one.
+    PendingAtTwin,
+    /// Some mailboxes or phone numbers of an integration lack an earlier notification.
+    RecipientsAreBehind,
+    /// One has expired here, and still fires at a peer that may leave before it resolves it.
+    FiresAtPeer,
+    /// The notification would have closed a group in which other alerts may still fire.
+    GroupMayStillFire,
+    /// One was muted between the flush and a retry, so its resolution has not been sent.
+    MutedMeanwhile,
+    /// The flush has found news while the delivery of an earlier one was still open.
+    EarlierDeliveryIsOpen,
+    /// After a backward step of the clock, one fires again without a post.
+    ClockWentBack,
+    /// A reload has changed or moved an integration during its delivery.
+    IntegrationChanged,
+    /// This member shuts down and has left the notification to a peer, which may never send it.
+    LeftToPeer,
+}
+
+impl FlushInProgress {
+    /// Keeps the resolved alerts in the group. All reasons have that one effect.
+    pub(crate) const fn keep_resolved(&mut self, _reason: KeepResolved) {
+        self.held = true;
+    }
+
+    /// Returns the alerts that leave the group if the flush ends now, ascending: none after an
+    /// error or a [`KeepResolved`], and otherwise the resolved ones that were not posted again.
+    pub(crate) fn leaving<'a>(
+        &'a self,
+        alerts: &'a Store,
+    ) -> impl Iterator<Item = AlertId> + Clone + 'a {
+        let is_complete = self.errors.is_empty() && !self.held;
+        let candidates = if is_complete { &self.resolved[..] } else { &[] };
+        let is_unchanged = move |(id, posted_at): &&(AlertId, Timestamp)| {
+            alerts.get(*id).is_some_and(|entry| entry.alert.updated_at == *posted_at)
+        };
+        candidates.iter().filter(is_unchanged).map(|(id, _)| *id)
+    }
 }
 
 /// The result of a finished flush.

@@ -50,9 +50,8 @@ pub use crate::{
         },
         notification_log::UNCONFIRMED_DEPARTED_MAX,
         notifier::{
-            fallback::send::FALLBACK_INTERVAL,
-            lease::{LEASE_DELAY, LEASE_DURATION_MAX, LEASE_HOLDERS_MAX, LEASE_PAUSE, LEASES_MAX},
-            receiver_tests::{RECEIVER_TEST_TIMEOUT, RECEIVER_TESTS_MAX},
+            FALLBACK_INTERVAL, LEASE_DELAY, LEASE_DURATION_MAX, LEASE_HOLDERS_MAX, LEASE_PAUSE,
+            LEASES_MAX, RECEIVER_TEST_TIMEOUT, RECEIVER_TESTS_MAX,
         },
         observers::what_if::{WHAT_IF_BYTES_MAX, WHAT_IF_TIME},
         recorder::{

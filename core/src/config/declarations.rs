@@ -21,21 +21,55 @@ pub(super) fn file_sections() -> Vec<Section> {
     let mut sections = Vec::new();
     FileKeys::describe(&mut sections);
     ExtensionsKeys::describe(&mut sections);
-    // The sections that Alertmanager reads keep its syntax.
-    let (mut shared, mut pending) = (BTreeSet::new(), Vec::from([MAIN]));
-    while let Some(name) = pending.pop() {
-        let section = sections.iter().find(|it| it.name == name && shared.insert(it.name));
-        let keys = section.into_iter().flat_map(|it| &it.keys).filter(|it| !it.is_campana_only);
-        pending.extend(keys.filter_map(|it| it.type_name.rsplit(' ').next()));
-    }
-    for key in
-        sections.iter_mut().filter(|it| !shared.contains(it.name)).flat_map(|it| &mut it.keys)
-    {
-        let element = key.type_name.split_once("list of ").map(|(_, element)| element);
-        key.accepts_single_value =
-            matches!(element, Some("string" | "matcher" | "path" | "secret"));
+    // The sections that Alertmanager reads keep its syntax. In the others, a single value may be
+    // written in place of a list of strings.
+    let shared = alertmanager_sections(&sections);
+    for section in sections.iter_mut().filter(|section| !shared.contains(section.name)) {
+        for key in &mut section.keys {
+            let element = TypeName::of(key).list_element();
+            key.accepts_single_value =
+                matches!(element, Some("string" | "matcher" | "path" | "secret"));
+        }
     }
     sections
+}
+
+/// Returns the names of the sections that Alertmanager reads too: those that can be reached from
+/// the top level of the main file through keys that it knows.
+fn alertmanager_sections(sections: &[Section]) -> BTreeSet<&'static str> {
+    let mut reached = BTreeSet::new();
+    let mut to_visit = Vec::from([MAIN]);
+    while let Some(name) = to_visit.pop() {
+        // A type such as `string` is not a section.
+        let Some(section) = sections.iter().find(|section| section.name == name) else { continue };
+        let is_new = reached.insert(section.name);
+        if is_new {
+            let keys = section.keys.iter().filter(|key| !key.is_campana_only);
+            to_visit.extend(keys.map(|key| TypeName::of(key).innermost()));
+        }
+    }
+    reached
+}
+
+/// The type of a key, in the notation of [`DeclaredKey::type_name`]: any number of `list of` and
+/// `map of`, followed by a word such as `string` or the name of a section.
+#[derive(Clone, Copy)]
+struct TypeName<'a>(&'a str);
+
+impl<'a> TypeName<'a> {
+    fn of(key: &'a DeclaredKey) -> Self {
+        Self(&key.type_name)
+    }
+
+    /// Returns the type inside all lists and maps: `route` for `list of route`.
+    fn innermost(self) -> &'a str {
+        self.0.rsplit_once(' ').map_or(self.0, |(_, innermost)| innermost)
+    }
+
+    /// Returns the element type of the outermost list: `string` for `map of list of string`.
+    fn list_element(self) -> Option<&'a str> {
+        self.0.split_once("list of ").map(|(_, element)| element)
+    }
 }
 
 /// Returns the keys of those [`sections`] that a struct declares: `global`, `tracing`,
@@ -48,8 +82,8 @@ pub fn declarations() -> Declarations {
             "path" => "string",
             _ => sections
                 .iter()
-                .find(|it| it.name == word)
-                .and_then(|it| it.rust_name)
+                .find(|section| section.name == word)
+                .and_then(|section| section.rust_name)
                 .unwrap_or(word),
         });
         let mut key = key.clone();
@@ -57,5 +91,5 @@ pub fn declarations() -> Declarations {
         key
     };
     let keys = |section: &Section| section.keys.iter().map(with_rust_type).collect();
-    sections.iter().filter_map(|it| Some((it.rust_name?, keys(it)))).collect()
+    sections.iter().filter_map(|section| Some((section.rust_name?, keys(section)))).collect()
 }

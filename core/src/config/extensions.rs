@@ -25,7 +25,7 @@ pub use self::text::{SERVER_EXTENSIONS, join_extensions, keep_extensions, split_
 use self::{access::AccessKeys, acknowledgements::AcknowledgementKeys};
 pub(super) use self::{
     receivers::graft,
-    text::{Texts, mark, split, unmark},
+    text::{Texts, split, tag_as_extensions_file, take_extensions_file_tag},
 };
 use super::{documents::second_document, hold, invisible, raw, source::file_problem};
 use crate::{
@@ -69,7 +69,7 @@ pub struct Extensions {
     pub(crate) skipped: Vec<String>,
     /// The escalations and `on_call` keys, by receiver.
     pub(crate) steps: StepTable,
-    /// The marked line and the column at which each element of `receivers` begins.
+    /// The tagged line and the column at which each element of `receivers` begins.
     receiver_starts: Vec<(u32, u32)>,
 }
 
@@ -80,7 +80,10 @@ impl Extensions {
         // After the merge, a receiver has its index in the main file.
         let at = (problem.line, problem.column);
         let index = self.receiver_starts.partition_point(|start| *start <= at).checked_sub(1);
-        let Some(name) = self.file.as_ref().filter(|_| unmark(problem)) else { return };
+        let Some(name) = &self.file else { return };
+        if !take_extensions_file_tag(problem) {
+            return;
+        }
         let rest = problem.path.strip_prefix("receivers[").and_then(|it| it.split_once(']'));
         if let Some((index, (_, rest))) = index.zip(rest) {
             problem.path = alloc::format!("receivers[{index}]{rest}");
@@ -153,7 +156,8 @@ pub(super) fn misplaced(main: &Node) -> Option<Problem> {
         .then(|| file_problem(text.into()))
 }
 
-/// Reads the file `name`. Its locations are [marked](mark). `prepare` edits the document first.
+/// Reads the file `name`. Its locations are [tagged](tag_as_extensions_file). `prepare` edits the
+/// document first.
 pub(super) fn read(
     name: &str,
     bytes: &[u8],
@@ -180,14 +184,18 @@ pub(super) fn read(
         Ok(File { document: Some(root), warnings, missed, ..file })
     })
     .map_err(|mut problems: Vec<Problem>| {
-        problems.iter_mut().for_each(|it| mark(&mut it.line));
+        for problem in &mut problems {
+            tag_as_extensions_file(&mut problem.line);
+        }
         problems
     })?;
     file.settings.file = Some(name.into());
     file.settings.has_settings = file.document.as_ref().is_some_and(hold::has_values);
     file.settings.access.iter_mut().for_each(|it| Arc::make_mut(it).file = name.into());
     file.settings.receiver_starts = file.document.iter().flat_map(receivers::starts).collect();
-    file.warnings.iter_mut().chain(&mut file.missed).for_each(|it| mark(&mut it.0.line));
+    for Warning(problem) in file.warnings.iter_mut().chain(&mut file.missed) {
+        tag_as_extensions_file(&mut problem.line);
+    }
     Ok(file)
 }
 

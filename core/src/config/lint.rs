@@ -52,21 +52,26 @@ pub(super) type Finding = (Severity, Problem);
 pub fn lint_warnings(config: &Config, text: &[u8]) -> Vec<Warning> {
     let Ok(Texts { main, extensions }) = extensions::split(text) else { return Vec::new() };
     let text = decode(main).unwrap_or_default();
-    let more = decode(extensions.unwrap_or_default().1).unwrap_or_default();
+    let (_, extensions_bytes) = extensions.unwrap_or_default();
+    let extensions_text = decode(extensions_bytes).unwrap_or_default();
     let mut found = config.lints.clone();
-    let mut comments = comment::find(&more);
-    comments.iter_mut().for_each(|it| extensions::mark(&mut it.line));
-    found.extend(comment::find(&text).into_iter().chain(comments).map(|it| {
-        let line = it.line;
-        let column = it.column;
-        let path = it.key.to_owned();
+    let mut extensions_comments = comment::find(&extensions_text);
+    for comment in &mut extensions_comments {
+        extensions::tag_as_extensions_file(&mut comment.line);
+    }
+    found.extend(comment::find(&text).into_iter().chain(extensions_comments).map(|comment| {
+        let line = comment.line;
+        let column = comment.column;
+        let path = comment.key.to_owned();
         let text = format!(
             "{} is parsed as a YAML comment, so {} is empty; write {}: '{}'",
-            it.text, it.key, it.key, it.text
+            comment.text, comment.key, comment.key, comment.text
         );
         Warning(Problem { line, column, path, text })
     }));
-    found.iter_mut().for_each(|Warning(problem)| config.extensions.relocate(problem));
+    for Warning(problem) in &mut found {
+        config.extensions.relocate(problem);
+    }
     found
 }
 

@@ -60,7 +60,8 @@ pub(crate) fn load_with(
     let has_references = memchr::memmem::find(text, expand::OPENING.as_bytes()).is_some();
     let read = loader.read_expanded(if has_references { expansion } else { Expansion::Off });
     let mut config = read.map_err(|mut problems| {
-        let others: Vec<Problem> = problems.extract_if(.., extensions::unmark).collect();
+        let others: Vec<Problem> =
+            problems.extract_if(.., extensions::take_extensions_file_tag).collect();
         match &loader.texts.extensions {
             Some((name, text)) if problems.is_empty() => error(name, text, others),
             _ => error(origin.file, loader.texts.main, problems),
@@ -139,11 +140,16 @@ impl Loader<'_> {
             let read = |bytes: &[u8]| extensions::read(name, bytes, self.rules.mode, prepare);
             // A name with an invisible character fails only when it is resolved.
             self.parse(main, read(bytes)?, expansion).map_err(|mut problems| {
-                let mut own = Vec::from_iter(problems.extract_if(.., extensions::unmark));
+                let mut own =
+                    Vec::from_iter(problems.extract_if(.., extensions::take_extensions_file_tag));
                 invisible::explain(&decode(bytes).unwrap_or_default(), &mut own, |text| {
                     let result =
                         read(text.as_bytes()).and_then(|it| self.parse(main, it, expansion));
-                    result.err().unwrap_or_default().extract_if(.., extensions::unmark).collect()
+                    result
+                        .err()
+                        .unwrap_or_default()
+                        .extract_if(.., extensions::take_extensions_file_tag)
+                        .collect()
                 });
                 problems.extend(own.into_iter().map(|it| in_file(EXTENSIONS, it)));
                 problems
@@ -268,7 +274,7 @@ impl Loader<'_> {
 /// Assigns a problem to the file with this top-level section.
 fn in_file(section: &str, mut problem: Problem) -> Problem {
     if section == EXTENSIONS {
-        extensions::mark(&mut problem.line);
+        extensions::tag_as_extensions_file(&mut problem.line);
     }
     problem
 }

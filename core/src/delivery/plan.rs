@@ -61,6 +61,40 @@ pub enum DeliveryPurpose {
     Test,
 }
 
+/// The kind of a delivery, which says who decides about it and takes its result. It refines the
+/// released [`DeliveryPurpose`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// The notification of a group.
+    Group,
+    /// The notification of a fallback receiver.
+    Digest,
+    /// One attempt for the notifications of several groups that are above a limit.
+    Summary,
+    /// The message that somebody has acknowledged alerts.
+    Notice,
+    /// The message to a person whose shift begins.
+    Handoff,
+    /// A request for the receipt of a message, or for the replies to it.
+    Poll,
+    ReceiverTest,
+}
+
+impl Role {
+    pub(super) const fn of(purpose: DeliveryPurpose) -> Self {
+        match purpose {
+            DeliveryPurpose::Group => Self::Group,
+            DeliveryPurpose::StandIn => Self::Digest,
+            DeliveryPurpose::Test => Self::ReceiverTest,
+        }
+    }
+
+    /// Returns whether the delivery sends pages, so that its result enters the notification log.
+    pub(crate) const fn carries_pages(self) -> bool {
+        matches!(self, Self::Group | Self::Digest | Self::Summary)
+    }
+}
+
 /// The state that a decision to send is based on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Basis {

@@ -3,7 +3,7 @@
 use alloc::{boxed::Box, collections::BTreeMap};
 
 use super::{
-    Deliveries, Ids, Plan, Progress,
+    Deliveries, Ids, Plan, Progress, Role,
     effect::{Polled, SentMessage},
     state::{Decided, Delivery},
 };
@@ -19,7 +19,7 @@ impl Deliveries {
     /// Starts a poll, which ends with [`Progress::Polled`].
     pub(crate) fn open_poll(&mut self, ids: &mut Ids, plan: Plan, poll: Poll) -> DeliveryId {
         let (id, now) = (DeliveryId(self.next_id.next()), plan.due);
-        let mut delivery = Box::new(Delivery::new(now, plan));
+        let mut delivery = Box::new(Delivery::new(now, plan, Role::Poll));
         delivery.decision = Some(Decided { reason: Reason::Unknown, stored: BTreeMap::new() });
         (delivery.generation, delivery.poll) = (self.generation, Some(Box::new(poll)));
         self.table.insert(id, delivery);
@@ -41,6 +41,7 @@ impl Deliveries {
         });
         let sent = SentMessage {
             plan: delivery.plan.clone(),
+            role: delivery.role,
             code: attempt.news().reply_code.as_ref().and_then(|it| it.parse().ok()),
             edits,
             is_follow_up: stored.contains_key(DEFERRED),

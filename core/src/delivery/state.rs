@@ -4,7 +4,7 @@ use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc};
 use core::time::Duration;
 
 use super::{
-    DeliveryPurpose, Plan,
+    DeliveryPurpose, Plan, Role,
     effect::{Attempted, End, Finished, StepDone},
 };
 use crate::{
@@ -61,6 +61,7 @@ pub(crate) struct IntentWrite {
 #[derive(Debug)]
 pub(super) struct Delivery {
     pub(super) plan: Plan,
+    pub(super) role: Role,
     /// The last decision, until an attempt turns it into a job.
     pub(super) decision: Option<Decided>,
     /// The changes that the next attempt reports, unless they are the default.
@@ -98,7 +99,7 @@ pub(super) struct Delivery {
 }
 
 impl Delivery {
-    pub(super) fn new(now: Instant, plan: Plan) -> Self {
+    pub(super) fn new(now: Instant, plan: Plan, role: Role) -> Self {
         Self {
             account_wait: None,
             attempt_began: None,
@@ -121,6 +122,7 @@ impl Delivery {
             first_began: None,
             last_error: None,
             plan,
+            role,
         }
     }
 

@@ -51,6 +51,12 @@ pub(super) struct Auditor {
     failures: RefusalLimit,
 }
 
+/// The silence, acknowledgement, escalation or override that a request has changed.
+struct ChangedObject {
+    description: String,
+    ends_at: Option<Timestamp>,
+}
+
 impl Auditor {
     /// Allows requests without an actor from now on.
     pub(super) const fn trust_requests(&mut self) {
@@ -94,8 +100,8 @@ impl Auditor {
             }
             Request::ExpireSilence(id) => {
                 let stored = silences.get(id.0.as_ref());
-                let object = describe(&id.0, stored.map_or(&[], |it| &it.matcher_sets));
-                let checked = stored.map_or(Ok(()), |it| check_stored(actor, it));
+                let object = describe(&id.0, stored.map_or(&[], |silence| &silence.matcher_sets));
+                let checked = stored.map_or(Ok(()), |silence| check_stored(actor, silence));
                 self.attempt(now, actor.audit("silence.expire", &object), checked)?;
             }
             Request::TestReceiver(test) => {
@@ -106,30 +112,28 @@ impl Auditor {
             }
             Request::Acknowledge(draft) => {
                 let mut record = actor.audit(ACKNOWLEDGE, &describe("", &draft.matcher_sets));
-                record.set_author(&draft.created_by);
-                actor.user().inspect(|user| draft.created_by = Arc::clone(user));
+                replace_author(actor, &mut draft.created_by, &mut record);
                 self.attempt(now, record, check_acknowledgement(actor, &draft.matcher_sets))?;
             }
             Request::Escalate(draft) => {
                 let EscalationDraft(draft) = &mut **draft;
                 let sets = &draft.matcher_sets;
                 let mut record = actor.audit(ESCALATE, &describe("", sets));
-                record.set_author(&draft.created_by);
-                actor.user().inspect(|user| draft.created_by = Arc::clone(user));
+                replace_author(actor, &mut draft.created_by, &mut record);
                 let checked = actor.check_scope(Permission::Acknowledge, "the escalation", sets);
                 self.attempt(now, record, checked)?;
             }
             Request::ExpireAcknowledgement(id) => {
                 let stored = on_call.acknowledgements().get(id);
-                let object = describe(id, stored.map_or(&[], |it| &it.matcher_sets));
-                let checked = stored.map_or(Ok(()), |it| self.check_expiry(actor, it, state));
+                let object = describe(id, stored.map_or(&[], |stored| &stored.matcher_sets));
+                let checked =
+                    stored.map_or(Ok(()), |stored| self.check_expiry(actor, stored, state));
                 self.attempt(now, actor.audit(EXPIRE_ACKNOWLEDGEMENT, &object), checked)?;
             }
             Request::CreateOverride(draft) => {
                 let mut record =
                     actor.audit(OVERRIDE, &format!("{}: {}", draft.schedule, draft.person));
-                record.set_author(&draft.created_by);
-                actor.user().inspect(|user| draft.created_by = Arc::clone(user));
+                replace_author(actor, &mut draft.created_by, &mut record);
                 self.attempts.push(Some(record));
             }
             Request::EndOverride(id) => self.attempts.push(Some(actor.audit(END_OVERRIDE, id))),
@@ -155,22 +159,28 @@ impl Auditor {
         let results: Vec<Result<&str, String>> = match result {
             Ok(Response::SilenceStored(id)) => [Ok(&*id.0)].into(),
             Ok(Response::Acknowledged(id) | Response::OverrideCreated(id)) => [Ok(&**id)].into(),
-            Ok(Response::Escalated(it)) => [Ok(&*it.id)].into(),
-            Ok(Response::SilencesImported(all)) => {
-                all.iter().map(|it| it.as_ref().map(|id| &*id.0).map_err(String::clone)).collect()
-            }
+            Ok(Response::Escalated(escalated)) => [Ok(&*escalated.id)].into(),
+            Ok(Response::SilencesImported(all)) => all
+                .iter()
+                .map(|result| result.as_ref().map(|id| &*id.0).map_err(String::clone))
+                .collect(),
             Ok(_) => Vec::new(),
             Err(error) => [Err(error.to_string())].into(),
         };
         let mut authors = BTreeMap::new();
         for (attempt, result) in core::mem::take(&mut self.attempts).into_iter().zip(results) {
             match (attempt, result) {
-                (Some(attempt), Ok(id)) => authors.extend(attempt.facts.author.map(|it| (id, it))),
+                (Some(attempt), Ok(id)) => {
+                    if let Some(author) = attempt.facts.author {
+                        authors.insert(id, author);
+                    }
+                }
                 (Some(attempt), Err(error)) => self.fail(now, attempt, &error),
                 (None, _) => {}
             }
         }
-        for record in self.records.iter_mut().filter(|it| it.refusal.is_none()) {
+        for record in self.records.iter_mut().filter(|record| record.refusal.is_none()) {
+            // The object of a change starts with its ID.
             let id = record.object.split(' ').next().unwrap_or_default();
             record.facts.author = authors.get(id).cloned();
         }
@@ -179,7 +189,9 @@ impl Auditor {
     /// Ends a request whose result comes later.
     pub(super) fn defer(&mut self, call: CallId) {
         self.actor = None;
-        self.deferred.extend(self.attempts.pop().flatten().map(|it| (call, it)));
+        if let Some(record) = self.attempts.pop().flatten() {
+            self.deferred.insert(call, record);
+        }
     }
 
     /// Returns the records that are complete.
@@ -208,22 +220,27 @@ impl Auditor {
     pub(super) fn on_configured(&mut self, calls: &[CallId], old: &Config, new: &Config) {
         let caller = calls.iter().find_map(|call| self.deferred.get(call));
         let mut record = |action, object: &str| {
-            let address = caller.map(|it| it.address.clone()).unwrap_or_default();
-            let user = caller.and_then(|it| it.user.as_deref());
+            let address = caller.map(|caller| caller.address.clone()).unwrap_or_default();
+            let user = caller.and_then(|caller| caller.user.as_deref());
             self.records.push(AuditRecord::new(user, address, action, object));
         };
-        let [old, new] = [old, new].map(|it| it.access_rules().map(|rules| rules.statements()));
+        let old = old.access_rules().map(|rules| rules.statements());
+        let new = new.access_rules().map(|rules| rules.statements());
         match (&old, &new) {
             (Some(_), None) => return record("access.disable", ""),
             (None, Some(_)) => record("access.enable", ""),
             _ => {}
         }
-        let [old, new] = [old, new].map(Option::unwrap_or_default);
+        let old = old.unwrap_or_default();
+        let new = new.unwrap_or_default();
         for (action, mut changes) in
             [("access.remove", old.difference(&new)), ("access.add", new.difference(&old))]
         {
-            changes.by_ref().take(RULE_CHANGES_MAX).for_each(|it| record(action, it));
-            if let more @ 1.. = changes.count() {
+            for statement in changes.by_ref().take(RULE_CHANGES_MAX) {
+                record(action, statement);
+            }
+            let more = changes.count();
+            if more > 0 {
                 record(action, &format!("and {more} more"));
             }
         }
@@ -233,10 +250,13 @@ impl Auditor {
     /// rate limit applies.
     pub(super) fn on_tested(&mut self, call: CallId, results: &[IntegrationTestResult]) {
         let Some(record) = self.deferred.remove(&call) else { return };
-        let error = results.iter().find_map(|it| {
-            let error =
-                it.firing.error.as_ref().or_else(|| it.resolved.as_ref()?.error.as_ref())?;
-            Some(format!("{}: {error}", it.integration))
+        let error = results.iter().find_map(|result| {
+            let error = result
+                .firing
+                .error
+                .as_ref()
+                .or_else(|| result.resolved.as_ref()?.error.as_ref())?;
+            Some(format!("{}: {error}", result.integration))
         });
         self.records.push(match error {
             Some(error) => record.ended(Outcome::Failed, &error),
@@ -248,7 +268,9 @@ impl Auditor {
     /// Records the actions that are still in progress.
     pub(super) fn on_shutdown(&mut self) {
         let open = core::mem::take(&mut self.deferred).into_values();
-        self.records.extend(open.map(|it| it.ended(Outcome::Failed, "interrupted by a shutdown")));
+        let interrupt =
+            |record: AuditRecord| record.ended(Outcome::Failed, "interrupted by a shutdown");
+        self.records.extend(open.map(interrupt));
     }
 
     /// Records a change of a silence, if a request with an actor has caused it.
@@ -261,35 +283,43 @@ impl Auditor {
         self.record(action, || {
             let silences = state.silences().table();
             let stored = silences.get(id);
-            (describe(id, stored.map_or(&[], |it| &it.matcher_sets)), stored.map(|it| it.ends_at))
+            ChangedObject {
+                description: describe(id, stored.map_or(&[], |silence| &silence.matcher_sets)),
+                ends_at: stored.map(|silence| silence.ends_at),
+            }
         });
     }
 
     /// Records a change of an acknowledgement, if a request with an actor has caused it.
     pub(super) fn on_acknowledgement_changed(&mut self, action: &str, changed: &Acknowledgement) {
-        self.record(action, || {
-            (describe(&changed.id, &changed.matcher_sets), Some(changed.ends_at))
+        self.record(action, || ChangedObject {
+            description: describe(&changed.id, &changed.matcher_sets),
+            ends_at: Some(changed.ends_at),
         });
     }
 
     /// Records a manual escalation, if a request with an actor has caused it.
     pub(super) fn on_escalated(&mut self, new: &ManualEscalation) {
-        self.record(ESCALATE, || (describe(&new.id, &new.matcher_sets), None));
+        self.record(ESCALATE, || ChangedObject {
+            description: describe(&new.id, &new.matcher_sets),
+            ends_at: None,
+        });
     }
 
     /// Records a change of an override, if a request with an actor has caused it.
     pub(super) fn on_override_changed(&mut self, action: &str, changed: &Override) {
         let Override { id, schedule, person, starts_at, ends_at, .. } = changed;
-        self.record(action, || {
-            (format!("{id} {schedule}: {person} from {}", utc_millis(*starts_at)), Some(*ends_at))
+        self.record(action, || ChangedObject {
+            description: format!("{id} {schedule}: {person} from {}", utc_millis(*starts_at)),
+            ends_at: Some(*ends_at),
         });
     }
 
-    /// Records a change. `changed` returns the object and its end.
-    fn record(&mut self, action: &str, changed: impl FnOnce() -> (String, Option<Timestamp>)) {
+    /// Records a change, if a request with an actor has caused it.
+    fn record(&mut self, action: &str, changed: impl FnOnce() -> ChangedObject) {
         if let Some(actor) = &self.actor {
-            let (object, ends_at) = changed();
-            let mut record = actor.audit(action, &object);
+            let ChangedObject { description, ends_at } = changed();
+            let mut record = actor.audit(action, &description);
             record.facts.ends_at = ends_at;
             self.records.push(record);
         }
@@ -317,19 +347,20 @@ impl Auditor {
         checked
     }
 
-    /// A reply or another user may have acknowledged the actor's alerts with wider matchers.
+    /// Checks whether the actor may end an acknowledgement. A reply or another user may have
+    /// acknowledged the actor's alerts with matchers beyond the actor's scopes. The actor may then
+    /// end it for those alerts only.
     fn check_expiry(
         &mut self,
         actor: &Actor,
         stored: &Acknowledgement,
         state: &State,
     ) -> Result<(), ScopeError> {
-        check_acknowledgement(actor, &stored.matcher_sets).or_else(|error| {
-            let own = state.alerts().iter().filter(|it| actor.may_release(stored, it.1));
-            let own = sorted(own.map(|it| it.1.nflog_hash).collect());
-            self.releasable = (!own.is_empty()).then_some(own);
-            self.releasable.as_ref().map(drop).ok_or(error)
-        })
+        let Err(error) = check_acknowledgement(actor, &stored.matcher_sets) else { return Ok(()) };
+        let own = state.alerts().iter().filter(|(_, entry)| actor.may_release(stored, entry));
+        let own = sorted(own.map(|(_, entry)| entry.nflog_hash).collect());
+        self.releasable = (!own.is_empty()).then_some(own);
+        if self.releasable.is_some() { Ok(()) } else { Err(error) }
     }
 
     fn check_draft(
@@ -340,7 +371,7 @@ impl Auditor {
         silences: &Table,
         keeps_author: bool,
     ) -> Result<(), ScopeError> {
-        let stored = draft.id.as_deref().and_then(|id| silences.get(id)).map(|it| &**it);
+        let stored = draft.id.as_deref().and_then(|id| silences.get(id)).map(|silence| &**silence);
         let checked = stored
             .map_or(Ok(()), |stored| check_stored(actor, stored))
             .and_then(|()| {
@@ -348,14 +379,23 @@ impl Auditor {
             })
             .and_then(|()| check_raw_fields(actor, draft, stored));
         let action = if stored.is_some() { "silence.update" } else { "silence.create" };
-        let object = describe(stored.map_or("", |it| &it.id.0), &draft.matcher_sets);
+        let object = describe(stored.map_or("", |silence| &silence.id.0), &draft.matcher_sets);
         let mut record = actor.audit(action, &object);
         record.facts.ends_at = Some(draft.ends_at);
         record.set_author(&draft.created_by);
-        if let Some(user) = actor.user().filter(|_| !keeps_author) {
+        if !keeps_author && let Some(user) = actor.user() {
             draft.created_by = user.clone();
         }
         self.attempt(now, record, checked)
+    }
+}
+
+/// Keeps the author that a request names in its audit record, and replaces that author with the
+/// actor's user, if there is one.
+fn replace_author(actor: &Actor, created_by: &mut Arc<str>, record: &mut AuditRecord) {
+    record.set_author(created_by);
+    if let Some(user) = actor.user() {
+        *created_by = Arc::clone(user);
     }
 }
 
@@ -367,8 +407,8 @@ fn check_stored(actor: &Actor, stored: &Silence) -> Result<(), ScopeError> {
     actor.check_scope(Permission::Silence, "the stored silence", &stored.matcher_sets)
 }
 
-/// Peers decode the bytes of this annotation as fields of the silence, so it could add a matcher
-/// set or replace the author there.
+/// Lets only an administrator change the annotation [`OTHERS`]. Peers decode its bytes as fields of
+/// the silence, so it could add a matcher set or replace the author there.
 fn check_raw_fields(
     actor: &Actor,
     draft: &Draft,
@@ -376,7 +416,7 @@ fn check_raw_fields(
 ) -> Result<(), ScopeError> {
     let posted = draft.annotations.get(OTHERS);
     let is_unchanged =
-        posted.is_none() || posted == stored.and_then(|it| it.annotations.get(OTHERS));
+        posted.is_none() || posted == stored.and_then(|silence| silence.annotations.get(OTHERS));
     if is_unchanged || actor.may(Permission::Admin) {
         return Ok(());
     }

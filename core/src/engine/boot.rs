@@ -1,4 +1,4 @@
-//! Startup: creates a node from settings, configuration and saved state.
+//! Startup: creates an engine from settings, configuration and saved state.
 
 use alloc::{
     string::{String, ToString as _},
@@ -39,8 +39,15 @@ pub struct Start {
 impl Start {
     /// Prepares a start without stored state and without a cluster.
     pub fn new(settings: Arc<Settings>, config: Arc<Config>, seed: Seed) -> Self {
-        let (external_url, hostname, saved) = Default::default();
-        Self { settings, external_url, hostname, config, gossip: None, saved, seed }
+        Self {
+            settings,
+            external_url: Arc::default(),
+            hostname: Arc::default(),
+            config,
+            gossip: None,
+            saved: Saved::default(),
+            seed,
+        }
     }
 
     /// Sets the external URL and the host name.
@@ -97,7 +104,7 @@ pub(crate) fn load_config_with(
     }
     if !settings.features.event_recorder {
         config.event_recorder = None;
-    } else if config.event_recorder.iter().any(|it| !it.kafka_outputs.is_empty()) {
+    } else if config.event_recorder.iter().any(|recorder| !recorder.kafka_outputs.is_empty()) {
         let text = "event_recorder: kafka_outputs are not available in this version; use \
             webhook_outputs with an endpoint that forwards events to Kafka";
         return Err(config::refuse(&origin, text));

@@ -1,4 +1,4 @@
-//! The state that the notifier and on-call borrow from the node.
+//! The state that the notifier and on-call borrow from the engine.
 
 use alloc::{sync::Arc, vec::Vec};
 
@@ -54,7 +54,9 @@ impl Context<'_> {
         hash: u64,
     ) -> impl Iterator<Item = (MessageId, &Arc<Message>)> {
         let all = self.records.messages().naming(hash);
-        all.filter(move |(_, it)| it.has_reached_nobody() && is_same_integration(&it.key, key))
+        all.filter(move |(_, message)| {
+            message.has_reached_nobody() && is_same_integration(&message.key, key)
+        })
     }
 
     pub(super) fn schedule(&self) -> Schedule<'_> {
@@ -81,16 +83,20 @@ impl Context<'_> {
     /// Those that a time interval mutes are left out.
     #[inline]
     pub(super) fn twins(&self, id: GroupId) -> Vec<&Route> {
-        let (state, tree) = (&self.state, &self.state.config.tree);
-        let Some(group) = state.groups.get(id).filter(|it| state.groups.is_key_shared(&it.key))
+        let state = &self.state;
+        let tree = &state.config.tree;
+        let Some(group) =
+            state.groups.get(id).filter(|group| state.groups.is_key_shared(&group.key))
         else {
             return Vec::new();
         };
-        let routes = group.members.iter().flat_map(|it| state.alert(*it).routes.iter().copied());
-        let twins = routes
-            .filter(|it| *it != group.route && tree.route(*it).key == tree.route(group.route).key);
-        let twins = sorted(twins.collect()).into_iter().map(|it| tree.route(it));
-        twins.filter(|it| state.config.muted_by(it, state.now.wall).is_empty()).collect()
+        let routes =
+            group.members.iter().flat_map(|member| state.alert(*member).routes.iter().copied());
+        let twins = routes.filter(|&route| {
+            route != group.route && tree.route(route).key == tree.route(group.route).key
+        });
+        let twins = sorted(twins.collect()).into_iter().map(|route| tree.route(route));
+        twins.filter(|twin| state.config.muted_by(twin, state.now.wall).is_empty()).collect()
     }
 
     /// Returns whether a route notifies a receiver now: as its own, by a step, or as the channel of
@@ -105,11 +111,13 @@ impl Context<'_> {
     /// Returns whether a group must leave a receiver's pages alone, because they are a twin's.
     #[inline]
     pub(super) fn is_left_to_twin(&self, id: GroupId, receiver: &Arc<str>) -> bool {
-        let (config, now) = (self.state.config, self.state.now.wall);
-        self.twins(id).iter().any(|it| self.notifies(it, receiver))
-            && self.state.groups.get(id).map(|it| config.tree.route(it.route)).is_some_and(|own| {
-                !self.notifies(own, receiver) || !config.muted_by(own, now).is_empty()
-            })
+        if !self.twins(id).iter().any(|twin| self.notifies(twin, receiver)) {
+            return false;
+        }
+        let Some(group) = self.state.groups.get(id) else { return false };
+        let config = self.state.config;
+        let own = config.tree.route(group.route);
+        !self.notifies(own, receiver) || !config.muted_by(own, self.state.now.wall).is_empty()
     }
 
     /// Returns the resolved alerts that are pending, or whose resolution has failed, for a receiver
@@ -120,19 +128,22 @@ impl Context<'_> {
         id: GroupId,
         alerts: &[(AlertId, Timestamp)],
     ) -> Vec<AlertId> {
-        let (config, groups) = (self.state.config, &*self.state.groups);
-        let is_shared = |it: &&Group| !alerts.is_empty() && groups.is_key_shared(&it.key);
+        let config = self.state.config;
+        let groups = &*self.state.groups;
+        let is_shared = |group: &&Group| !alerts.is_empty() && groups.is_key_shared(&group.key);
         let Some(group) = groups.get(id).filter(is_shared) else { return Vec::new() };
         let keys = self.log.used_keys(config, config.tree.route(group.route), group.key.clone());
         let keys = Vec::from_iter(keys.filter(|key| self.is_left_to_twin(id, &key.receiver)));
-        let lacks = |key: &Key, hash| {
-            has(self.log.owed(key), hash)
-                || self.log.may_be_firing(key, hash)
-                    && config.sends_resolved(key)
-                    && self.health.failure(&key.receiver).is_some()
+        let has_failed_resolution = |key: &Key, hash| {
+            self.log.may_be_firing(key, hash)
+                && config.sends_resolved(key)
+                && self.health.failure(&key.receiver).is_some()
         };
-        let ids = alerts.iter().map(|it| it.0);
-        ids.filter(|it| keys.iter().any(|key| lacks(key, self.state.alert(*it).nflog_hash)))
+        let lacks = |key: &Key, hash| {
+            has(self.log.pending_alerts(key), hash) || has_failed_resolution(key, hash)
+        };
+        let ids = alerts.iter().map(|(alert, _)| *alert);
+        ids.filter(|&alert| keys.iter().any(|key| lacks(key, self.state.alert(alert).nflog_hash)))
             .collect()
     }
 
@@ -140,7 +151,7 @@ impl Context<'_> {
     #[inline]
     pub(super) fn mark_refired(&mut self, id: GroupId) {
         let is_own =
-            |key: &Key| self.state.groups.get(id).is_some_and(|it| it.key == key.group_key);
+            |key: &Key| self.state.groups.get(id).is_some_and(|group| group.key == key.group_key);
         self.log.mark_refired(self.state.now.wall, is_own);
     }
 

@@ -56,7 +56,8 @@ pub(super) fn preview<'a>(
 ) -> Flush<'a> {
     let group = state.groups.get(id).expect("the caller flushes it");
     let route = config.tree.route(group.route);
-    let (key, alerts) = (group.key.clone(), group.members.to_vec());
+    let key = group.key.clone();
+    let alerts = group.members.to_vec();
     mute(state, log, (&key, config.receiver(&route.receiver)), route, tick, alerts)
 }
 
@@ -82,7 +83,10 @@ pub(super) fn select_for_retry(
 ) -> Vec<AlertId> {
     let mut flush = preview(state, log, state.config, id, state.now.wall);
     flush.marks.retain(|(_, mark)| *mark == Mark::Suppressed);
-    flush.muted_by.take_if(|names| names.is_empty());
+    // An empty list would clear the group's stored time intervals.
+    if flush.muted_by.as_ref().is_some_and(Vec::is_empty) {
+        flush.muted_by = None;
+    }
     store_mutes(state, id, &mut flush);
     flush.alerts
 }
@@ -109,14 +113,17 @@ pub(super) fn mute<'r>(
 ) -> Flush<'r> {
     let mut closing = Vec::new();
     if let Some(receiver) = receiver.filter(|receiver| receiver.resolve_muted) {
-        let keys: Vec<_> =
-            receiver.integrations.iter().map(|it| it.log_key(group_key, &receiver.name)).collect();
+        let keys: Vec<_> = receiver
+            .integrations
+            .iter()
+            .map(|integration| integration.log_key(group_key, &receiver.name))
+            .collect();
         let closes = |id: &AlertId| {
             let entry = state.alert(*id);
             // While it is pending it would be sent as firing, which muting must prevent.
             entry.alert.is_resolved(state.now.wall)
                 && keys.iter().any(|key| log.may_be_firing(key, entry.nflog_hash))
-                && !keys.iter().any(|key| log.is_pending(key, entry.nflog_hash))
+                && !keys.iter().any(|key| log.backlog(key).has_page(entry.nflog_hash))
         };
         closing.extend(alerts.iter().copied().filter(closes));
     }
@@ -143,46 +150,54 @@ impl Dispatcher {
         id: GroupId,
         flush: &Flush<'_>,
     ) -> FlushInProgress {
-        let (now, mut resolved) = (state.now.wall, resolved_members(state, id, state.now.wall));
+        let now = state.now.wall;
+        let mut resolved = resolved_members(state, id, now);
         if flush.alerts.is_empty() {
-            // These are sent after the time interval that mutes the group.
+            // A time interval can mute even the `closing` alerts. They stay in the group, and their
+            // resolutions are sent after the interval.
             resolved.retain(|(id, _)| flush.closing.binary_search(id).is_err());
         }
         let muted =
             resolved.iter().map(|(id, _)| *id).filter(|id| flush.alerts.binary_search(id).is_err());
-        let mut muted: Vec<AlertId> = muted.collect();
+        let muted: Vec<AlertId> = muted.collect();
         let receiver = state.config.receiver(&flush.route.receiver);
         let integrations = receiver.map_or(&[][..], |receiver| &receiver.integrations);
         let mut held = false;
         if !muted.is_empty() {
             let group_key = state.groups.get(id).expect("the group is flushing").key.clone();
-            let keys = integrations.iter().map(|it| it.log_key(&group_key, &flush.route.receiver));
+            let keys = integrations
+                .iter()
+                .map(|integration| integration.log_key(&group_key, &flush.route.receiver));
             let keys: Vec<_> = keys.collect();
             let hashes = sorted(muted.iter().map(|id| state.alert(*id).nflog_hash).collect());
-            let is_pending = |hash: &u64| keys.iter().any(|key| log.is_pending(key, *hash));
-            // After this flush they are no longer pending, and the next one can resolve them at the
-            // integrations that got them.
-            held = receiver.is_some_and(|it| it.resolve_muted) && hashes.iter().any(is_pending);
+            let is_pending = |hash: &u64| keys.iter().any(|key| log.backlog(key).has_page(*hash));
+            // With `resolve_muted`, a muted alert cannot be sent as resolved while it is pending.
+            // So its pages are withdrawn and it stays in the group: the next flush can then resolve
+            // it at the integrations that got it.
+            held = receiver.is_some_and(|receiver| receiver.resolve_muted)
+                && hashes.iter().any(is_pending);
             if held {
-                keys.iter().for_each(|key| log.apply(now, key, Cause::Withdrawn(&hashes)));
-                muted.clear();
-                state.groups.schedule_flush(id, state.now.instant + Duration::from_secs(1));
-            }
-            for key in &keys {
-                for &id in &muted {
-                    let entry = state.alerts.get_mut(id).expect("members are stored");
-                    // Posted as resolved again, it rejoins its groups: it may be unmuted by then.
-                    entry.is_unheard |= log.may_be_firing(key, entry.nflog_hash);
+                for key in &keys {
+                    log.apply(now, key, Cause::Withdrawn(&hashes));
                 }
-                log.reopen(now, key, if held { &[] } else { &hashes });
+                state.groups.schedule_flush(id, state.now.instant + Duration::from_secs(1));
+            } else {
+                for key in &keys {
+                    for &id in &muted {
+                        let entry = state.alerts.get_mut(id).expect("members are stored");
+                        // If the alert is posted as resolved again, it rejoins its groups, because
+                        // it may be unmuted by then.
+                        entry.is_unheard |= log.may_be_firing(key, entry.nflog_hash);
+                    }
+                    log.reopen(now, key, &hashes);
+                }
             }
         }
-        let (pending, alerts) = (integrations.len() as u32, flush.alerts.len());
         FlushInProgress {
             group: id,
-            pending,
+            pending: integrations.len() as u32,
             errors: Vec::new(),
-            alerts,
+            alerts: flush.alerts.len(),
             resolved,
             held,
             overdue: false,
@@ -234,18 +249,23 @@ impl Dispatcher {
         flush: &Flush<'_>,
         failed: &mut Vec<Event>,
     ) -> Submission {
-        let (group, route) = (state.groups.get(id).expect("the group is flushing"), flush.route);
+        let group = state.groups.get(id).expect("the group is flushing");
+        let route = flush.route;
         let mut notification = self.of_group(state, group, flush, &flush.alerts);
         let templates = state.config.template_set();
         // Muted alerts count too, so that a silence does not move a group to another channel.
         let lacks_alerts = flush.alerts.len() < group.members.len()
-            && route.labels.values().any(|it| route_labels::is_template(it));
+            && route.labels.values().any(|value| route_labels::is_template(value));
         let whole = lacks_alerts.then(|| self.of_group(state, group, flush, &group.members));
-        let render = |it| route_labels::render(&route.labels, it, &templates, state.now.wall);
+        let render = |notification| {
+            route_labels::render(&route.labels, notification, &templates, state.now.wall)
+        };
         let (mut labels, mut errors) = render(whole.as_ref().unwrap_or(&notification));
-        // But they must not push a label over its limits, because it may name the destination.
+        // Muted alerts must not push a label over its limits, because it may name the destination.
+        // So a label that failed gets the value that it has with the unmuted alerts alone.
         if lacks_alerts && !errors.is_empty() {
-            labels = route_labels::fill(&labels, &errors, &render(&notification).0);
+            let (unmuted_labels, _) = render(&notification);
+            labels = route_labels::fill(&labels, &errors, &unmuted_labels);
             errors.retain(|(name, _)| labels.get(name).is_none());
         }
         for (label, err) in errors {
@@ -317,9 +337,11 @@ impl Dispatcher {
                 break;
             }
             let (end, id) = self.silence_ends.pop_first().expect("just seen");
-            expired.extend(
-                state.silences().table().get(&id.0).filter(|it| it.ends_at == end).cloned(),
-            );
+            if let Some(silence) = state.silences().table().get(&id.0)
+                && silence.ends_at == end
+            {
+                expired.push(silence.clone());
+            }
         }
         self.window_ends.take_ended(now, state.config(), &mut expired);
         expired
@@ -329,7 +351,7 @@ impl Dispatcher {
     pub(super) fn flush_unmuted(&self, state: &mut StateRef<'_>, id: AlertId) {
         let entry = state.alerts.get(id).expect("the caller has seen it");
         if self.flushes_on_unmute && entry.mark == Mark::Suppressed {
-            for route in entry.routes.iter().map(|it| state.config.tree.route(*it)) {
+            for route in entry.routes.iter().map(|route| state.config.tree.route(*route)) {
                 state.groups.hasten(state.now.instant, route, &entry.alert.labels);
             }
         }
@@ -358,7 +380,9 @@ impl Dispatcher {
     pub(super) fn start(&mut self, now: Timestamp, state: &State) {
         self.window_ends.recheck(now, state.config());
         let table = state.silences().table();
-        table.iter().filter(|it| it.ends_at > now).for_each(|it| self.track_silence(it));
+        for silence in table.iter().filter(|silence| silence.ends_at > now) {
+            self.track_silence(silence);
+        }
     }
 
     /// Removes the ends of silences that were changed or removed, which can be years ahead.
@@ -366,8 +390,9 @@ impl Dispatcher {
         let table = state.silences().table();
         // The scan is worthwhile only if many of the ends are obsolete.
         if self.silence_ends.len() > 2 * table.len() {
-            self.silence_ends
-                .retain(|(end, id)| table.get(&id.0).is_some_and(|it| it.ends_at == *end));
+            self.silence_ends.retain(|(end, id)| {
+                table.get(&id.0).is_some_and(|silence| silence.ends_at == *end)
+            });
         }
         self.peer_expiries.sweep(|id| table.get(&id.0).is_some());
         self.retries.sweep(|key| {
@@ -386,8 +411,9 @@ impl Dispatcher {
 /// member that knew those alerts may have lost them. That takes a whole validity period since the
 /// start. A peer that does still have such an alert sends it once more.
 pub(super) fn close_forgotten(state: &StateRef<'_>, log: &mut NotificationLog, id: GroupId) {
-    let Some(group) = state.groups.get(id).filter(|it| it.flushes == 1) else { return };
-    let (now, since) = (state.now.wall, state.downtime.resumed_at());
+    let Some(group) = state.groups.get(id).filter(|group| group.flushes == 1) else { return };
+    let now = state.now.wall;
+    let since = state.downtime.resumed_at();
     let route = state.config.tree.route(group.route);
     let is_new = |entry: &alert::Entry| {
         let alert = &entry.alert;
@@ -402,11 +428,11 @@ pub(super) fn close_forgotten(state: &StateRef<'_>, log: &mut NotificationLog, i
     }
     // The validity period of any other alert is unknown.
     let has_waited = since + state.config.resolve_timeout <= now;
-    let own = sorted(members.map(|it| it.nflog_hash).collect());
+    let own = sorted(members.map(|entry| entry.nflog_hash).collect());
     for key in log.used_keys(state.config, route, group.key.clone()) {
         let Some(entry) = log.get(&key) else { continue };
-        let old = entry.firing.iter().copied().filter(|it| entry.last_fired(*it) < Some(since));
-        let expired: Vec<u64> = old.filter(|it| has_waited || has(&own, *it)).collect();
+        let old = entry.firing.iter().copied().filter(|hash| entry.last_fired(*hash) < Some(since));
+        let expired: Vec<u64> = old.filter(|hash| has_waited || has(&own, *hash)).collect();
         log.mark_unconfirmed(now, &key, &expired);
     }
 }
@@ -420,5 +446,5 @@ pub(super) fn resolved_members(
 ) -> Vec<(AlertId, Timestamp)> {
     let members = state.members(id).iter().map(|&id| (id, &state.alert(id).alert));
     let resolved = members.filter(|(_, alert)| alert.is_resolved(at));
-    resolved.map(|(id, it)| (id, it.updated_at)).collect()
+    resolved.map(|(id, alert)| (id, alert.updated_at)).collect()
 }

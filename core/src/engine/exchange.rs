@@ -37,7 +37,7 @@ pub struct Records {
 }
 
 /// A snapshot of the state from which a peer gets the records that it lacks. It shares memory with
-/// the running node.
+/// the running engine.
 #[derive(Debug)]
 pub struct FullState {
     pub(super) wanted: StateRequest,
@@ -73,7 +73,9 @@ impl Record for StateRecord<'_> {
                 silence::wire::to_wire(silence, *expires_at).encode(out);
             }
             Self::Sent(key, entry) => nflog::wire::to_wire(key, &entry.encode()).encode(out),
-            Self::OnCall(id, it) => nflog::wire::to_wire(&id.encode(), &it.encode()).encode(out),
+            Self::OnCall(id, record) => {
+                nflog::wire::to_wire(&id.encode(), &record.encode()).encode(out)
+            }
         }
     }
 
@@ -91,11 +93,12 @@ impl FullState {
     pub fn encode(self) -> EncodedState {
         let mut records =
             Vec::with_capacity(self.silences.len() + self.nflog.len() + self.records.len());
-        for (id, it) in self.records.iter().filter(|(_, it)| it.expires_at >= self.now) {
-            let entry = Notified::empty(it.timestamp, it.expires_at);
-            records.push(list_entry(&id.encode(), &entry, StateRecord::OnCall(id, it)));
+        for (id, record) in self.records.iter().filter(|(_, record)| record.expires_at >= self.now)
+        {
+            let entry = Notified::empty(record.timestamp, record.expires_at);
+            records.push(list_entry(&id.encode(), &entry, StateRecord::OnCall(id, record)));
         }
-        for (key, entry) in self.nflog.all().filter(|(_, it)| it.expires_at >= self.now) {
+        for (key, entry) in self.nflog.all().filter(|(_, entry)| entry.expires_at >= self.now) {
             records.push(list_entry(key, entry, StateRecord::Sent(key, entry)));
         }
         for silence in self.silences.iter() {
@@ -158,28 +161,28 @@ impl Records {
                 // Growing a large vector may copy it while other threads wait for the allocator.
                 records.nflog.reserve(data.len() / RECORD_BYTES);
                 for record in mesh::nflog_records(data) {
-                    match record.map_err(|e| e.to_string()).and_then(|record| {
-                        nflog::wire::from_wire(record).map_err(|e| e.to_string())
+                    match record.map_err(|error| error.to_string()).and_then(|record| {
+                        nflog::wire::from_wire(record).map_err(|error| error.to_string())
                     }) {
                         Ok(entry) => records.nflog.push_back(entry),
-                        Err(error) => records.note(error),
+                        Err(error) => records.note_error(error),
                     }
                 }
             }
             SILENCES_KEY => {
                 records.silences.reserve(data.len() / RECORD_BYTES);
                 for record in mesh::silence_records(data) {
-                    match record.map_err(|e| e.to_string()).and_then(|record| {
-                        silence::wire::from_wire(&record).map_err(|e| e.to_string())
+                    match record.map_err(|error| error.to_string()).and_then(|record| {
+                        silence::wire::from_wire(&record).map_err(|error| error.to_string())
                     }) {
                         Ok(silence) => records.silences.push_back(silence),
-                        Err(error) => records.note(error),
+                        Err(error) => records.note_error(error),
                     }
                 }
             }
             LEASES => match LeaseMessage::decode_all(data) {
                 Ok(leases) => records.leases = leases,
-                Err(error) => records.note(error.to_string()),
+                Err(error) => records.note_error(error.to_string()),
             },
             _ => {}
         }
@@ -192,7 +195,7 @@ impl Records {
         self
     }
 
-    fn note(&mut self, error: String) {
+    fn note_error(&mut self, error: String) {
         self.error.get_or_insert(error);
     }
 }

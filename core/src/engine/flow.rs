@@ -41,7 +41,7 @@ use crate::{
     config::{Config, Receiver},
     delivery::{DeliveryPurpose, Effect, End, Finished},
     event::{Event, SilenceChange},
-    group::FlushResult,
+    group::{FlushResult, KeepResolved},
     id::{AlertId, FlushId, GroupId},
     label::Labels,
     metrics::Suppressed,
@@ -70,14 +70,27 @@ struct Stored {
     /// The number of alerts that were posted as firing.
     firing: u64,
     /// Whether a response must wait for the journal.
-    waits: bool,
+    awaits_journal: bool,
+}
+
+/// An alert that had resolved and fires again.
+struct RefiredAlert {
+    id: AlertId,
+    /// The start of the new firing according to the post.
+    start: Option<Timestamp>,
+}
+
+/// The notification for the receiver of an escalation step.
+struct StepSubmission<'c> {
+    submission: Submission,
+    receiver: &'c Receiver,
 }
 
 // Posts.
 impl Engine {
     /// Stores the valid alerts of a batch and replies with the errors of the others.
     pub(super) fn post_alerts(&mut self, now: Now, batch: &AlertBatch) -> Handled {
-        let Stored { errors, firing, waits } = self.store_alerts(now, batch);
+        let Stored { errors, firing, awaits_journal } = self.store_alerts(now, batch);
         if self.state.config().extensions().heartbeats.has_matchers() {
             let posts = self.on_call.on_posted(&self.state.lend(now), &mut self.records, batch);
             self.publish_heartbeats(now, &posts);
@@ -85,7 +98,7 @@ impl Engine {
         let ended = batch.len() as u64 - firing;
         self.report(now, &Observation::Posted { firing, ended, errors: &errors });
         let response = Response::AlertsPosted(errors);
-        if waits {
+        if awaits_journal {
             Handled::Journaled(Ok(response), "the alerts were accepted")
         } else {
             Handled::Done(response)
@@ -98,9 +111,10 @@ impl Engine {
         let resolve_timeout = self.state.config().resolve_timeout;
         let is_recorded = self.observers.recorder().is_some_and(Recorder::is_open);
         let mut firing = 0;
-        let mut waits = false;
+        let mut awaits_journal = false;
         let known = self.state.find_posted(batch);
-        let (mut repeated, mut refired) = (Vec::new(), Vec::new());
+        let mut repeated_resolutions = Vec::new();
+        let mut refired = Vec::new();
         for (posted, &known) in batch.iter().zip(&known) {
             let ends_at = posted.ends_at.filter(|end| !end.at.is_zero());
             if ends_at.is_none_or(|end| end.at > now.wall) {
@@ -123,11 +137,13 @@ impl Engine {
                 }
             };
             let Update { id, transition, change, before, .. } = update;
-            let start = firing::posted_start(&posted).map(|it| it.at);
+            let start = firing::posted_start(&posted).map(|start| start.at);
             self.storage.note_post(now, &update);
-            waits |= transition == Transition::New || self.storage.holds_up(id);
+            awaits_journal |= transition == Transition::New || self.storage.holds_up(id);
             if fires && transition != Transition::Renewed {
-                repeated.drain(..).for_each(|id| self.rejoin(now, id));
+                for resolved_id in repeated_resolutions.drain(..) {
+                    self.rejoin(now, resolved_id);
+                }
             }
             let has_revoked = fires
                 && !self.records.is_empty()
@@ -157,15 +173,15 @@ impl Engine {
                     self.complete(now, id);
                     // Alertmanager creates a group for a repeated resolution and flushes it at
                     // once. That affects only a new alert later in the same post.
-                    repeated.extend(
-                        self.state.alerts().get(id).filter(|it| it.groups == 0).map(|_| id),
-                    );
+                    if self.state.alerts().get(id).is_some_and(|entry| entry.groups == 0) {
+                        repeated_resolutions.push(id);
+                    }
                 }
             }
             if matches!(transition, Transition::Refired(_))
                 && (self.replication.has_peers() || !self.state.config().limits.is_empty())
             {
-                refired.push((id, start));
+                refired.push(RefiredAlert { id, start });
             }
             if is_recorded {
                 self.report(now, &Observation::Grouped(id));
@@ -175,7 +191,7 @@ impl Engine {
         if !refired.is_empty() {
             self.check_refired(now, &refired);
         }
-        Stored { errors, firing, waits }
+        Stored { errors, firing, awaits_journal }
     }
 
     /// Adds an alert that was not known to its groups.
@@ -198,7 +214,8 @@ impl Engine {
     /// Adjusts the groups of an alert that fires again, or is posted for the first time since it
     /// was restored.
     fn add_returned(&mut self, now: Now, update: &Update, starts_at: Timestamp) {
-        let (id, refires) = (update.id, update.transition != Transition::Renewed);
+        let id = update.id;
+        let refires = update.transition != Transition::Renewed;
         self.complete(now, id);
         self.state.align_groups(now, id, starts_at, refires);
         let state = &mut self.state.lend(now);
@@ -251,21 +268,29 @@ impl Engine {
 
     /// Forces a notification for alerts that fire again while the log lists them as firing, if an
     /// unreachable peer may have sent their resolution, or if only a limit has held that back.
-    fn check_refired(&mut self, now: Now, refired: &[(AlertId, Option<Timestamp>)]) {
-        let (config, mut records) = (self.state.config(), Vec::new());
-        let alerts =
-            refired.iter().filter_map(|(id, at)| Some((self.state.alerts().get(*id)?, *at)));
-        if let Some(cluster) = self.replication.cluster().filter(|_| self.replication.has_peers()) {
-            let has_gap = |_: &_, at| !cluster.have_stayed(now.instant.before(now.wall.since(at)));
+    fn check_refired(&mut self, now: Now, refired: &[RefiredAlert]) {
+        let config = self.state.config();
+        let mut records = Vec::new();
+        let alerts = refired
+            .iter()
+            .filter_map(|alert| Some((self.state.alerts().get(alert.id)?, alert.start)));
+        if self.replication.has_peers()
+            && let Some(cluster) = self.replication.cluster()
+        {
+            let was_peer_unreachable = |_: &_, logged_at| {
+                !cluster.have_stayed(now.instant.before(now.wall.since(logged_at)))
+            };
             let alerts = alerts.clone().filter_map(|(alert, start)| Some((alert, start?)));
-            records = self.nflog.mark_earlier_firings(now, config, alerts, has_gap);
+            records = self.nflog.mark_earlier_firings(now, config, alerts, was_peer_unreachable);
         }
         if !config.limits.is_empty() {
             let is_held = |key: &_, _| self.notifier.is_summarized(key);
             let alerts = alerts.map(|(alert, start)| (alert, start.unwrap_or(Timestamp::MAX)));
             records.extend(self.nflog.mark_earlier_firings(now, config, alerts, is_held));
         }
-        records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
+        for (key, entry) in &records {
+            self.storage.note_record(now.instant, key, entry);
+        }
     }
 
     /// Writes all alerts that were collected because they fire again into their log entries.
@@ -274,7 +299,7 @@ impl Engine {
         self.drain(now, Scope::Changes);
     }
 
-    /// Continues what waited for the state of the peers.
+    /// Continues the work that waited for the state of the peers, if that has arrived.
     #[inline]
     pub(super) fn check_sync(&mut self, now: Now) {
         let is_synced = self.is_synced();
@@ -283,8 +308,13 @@ impl Engine {
             && self.phase() != Phase::Regrouping
             && let Some(mut starts) = self.state.take_new_starts()
         {
-            if let Some(cluster) = self.replication.cluster().filter(|it| it.has_company()) {
-                starts.retain(|_, it| cluster.uptime(now.instant) < now.wall.since(it.end.at));
+            if let Some(cluster) =
+                self.replication.cluster().filter(|cluster| cluster.has_company())
+            {
+                // If some member has been running ever since the alert's last post, the firing was
+                // not interrupted.
+                starts
+                    .retain(|_, start| cluster.uptime(now.instant) < now.wall.since(start.end.at));
             }
             self.begin_new_firings(now, starts);
         }
@@ -309,10 +339,12 @@ impl Engine {
         }
         let alerts = starts
             .iter()
-            .filter_map(|(id, it)| Some((self.state.alerts().get(*id)?, it.starts_at.at)));
+            .filter_map(|(id, new)| Some((self.state.alerts().get(*id)?, new.starts_at.at)));
         let records =
             self.nflog.mark_earlier_firings(now, self.state.config(), alerts, |_, _| true);
-        records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
+        for (key, entry) in &records {
+            self.storage.note_record(now.instant, key, entry);
+        }
     }
 
     fn reject(&mut self, now: Now, posted: &alert::PostedRef<'_>, max: usize) {
@@ -328,9 +360,14 @@ impl Engine {
     pub(super) fn parts(&mut self, now: Now) -> Parts<'_> {
         let is_synced = self.is_synced();
         let state = self.state.lend(now);
-        let (log, health, cluster) =
-            (&mut self.nflog, self.observers.health(), self.replication.cluster());
-        let cx = Context { state, log, records: &mut self.records, health, cluster, is_synced };
+        let cx = Context {
+            state,
+            log: &mut self.nflog,
+            records: &mut self.records,
+            health: self.observers.health(),
+            cluster: self.replication.cluster(),
+            is_synced,
+        };
         Parts {
             cx,
             dispatcher: &mut self.dispatcher,
@@ -346,14 +383,14 @@ impl Engine {
         let Parts { cx, notifier, .. } = self.parts(now);
         notifier.sweep(&cx);
         if let Some(cluster) = self.replication.cluster() {
-            let is_member = |name: &str| cluster.members().any(|it| *it.name == *name);
+            let is_member = |name: &str| cluster.members().any(|member| *member.name == *name);
             self.observers.metrics_mut().gossip.retain_peers(is_member);
         }
     }
 
     /// Flushes a batch of the groups that are due; the rest is a backlog.
     pub(super) fn flush_due(&mut self, now: Now) {
-        if self.nflog.deadline().is_some_and(|it| it.at <= now.instant) {
+        if self.nflog.deadline().is_some_and(|deadline| deadline.at <= now.instant) {
             self.mark_refired(now);
         }
         for _ in 0..FLUSHES_PER_CALL_MAX {
@@ -387,51 +424,63 @@ impl Engine {
             state.groups.schedule_flush(id, state.downtime.awaits_posts_until());
         }
         let receiver = &flush.route.receiver;
-        let integrations = config.receiver(receiver).map_or(&[][..], |it| &it.integrations);
+        let integrations =
+            config.receiver(receiver).map_or(&[][..], |receiver| &receiver.integrations);
         let mut events = Vec::new();
         let is_empty = flush.alerts.is_empty() || integrations.is_empty();
-        let submission =
-            (!is_empty).then(|| dispatcher.notification(state, id, &flush, &mut events));
-        if is_empty
-            && !flush.alerts.is_empty()
+        let submission = if is_empty {
+            None
+        } else {
+            Some(dispatcher.notification(state, id, &flush, &mut events))
+        };
+        let lacks_only_integrations = is_empty && !flush.alerts.is_empty();
+        if lacks_only_integrations
             && !flush.route.labels.is_empty()
             && config.extensions().escalates(receiver)
         {
-            // This renders the route's labels, which the steps need too.
+            // The receiver sends nothing itself, but its escalation steps need the route's labels,
+            // which this renders.
             dispatcher.notification(state, id, &flush, &mut events);
         }
         let steps = on_call.on_flush(&mut cx, &config, (id, &flush), &in_progress.resolved);
         // A handoff can move that person between the twins, so both need these resolved alerts.
         let shared = cx.pending_at_twin(id, &in_progress.resolved);
-        in_progress.held |= !shared.is_empty();
+        if !shared.is_empty() {
+            in_progress.keep_resolved(KeepResolved::PendingAtTwin);
+        }
         let group = cx.state.groups.get(id).expect("it was due");
+        let group_key = group.key.clone();
+        let alerts = group.members.len();
         // A flush that is still in progress stays in charge of removing resolved alerts.
-        let (group_key, alerts, is_busy) =
-            (group.key.clone(), group.members.len(), group.flight.is_some());
+        let is_already_flushing = group.flight.is_some();
         if !in_progress.resolved.is_empty() {
-            shared.into_iter().for_each(|it| self.place(now, it));
+            for alert_id in shared {
+                self.place(now, alert_id);
+            }
             self.report(now, &Observation::Resolved(&in_progress.resolved));
             self.note_running(now);
         }
         self.report(now, &Observation::Muted { flush: &flush });
         let left = flush.alerts.len();
         self.report(now, &Observation::Flushed { group_key: &group_key, receiver, alerts, left });
-        events.into_iter().for_each(|event| self.effects.log(event));
+        for event in events {
+            self.effects.log(event);
+        }
 
         let mut steps = if steps.is_empty() {
             Vec::new()
         } else {
-            self.step_submissions(now, (id, &flush), steps)
+            self.step_submissions(now, id, &flush, steps)
         };
         if submission.is_none() {
             self.withdraw(now, id, config.receiver(receiver));
             in_progress.pending = 0;
         }
         in_progress.pending +=
-            steps.iter().map(|(_, it)| it.integrations.len() as u32).sum::<u32>();
-        let first = submission.as_ref().or_else(|| steps.first().map(|(it, _)| it));
+            steps.iter().map(|step| step.receiver.integrations.len() as u32).sum::<u32>();
+        let first = submission.as_ref().or_else(|| steps.first().map(|step| &step.submission));
         let flush_id = match first {
-            _ if is_busy => NO_FLUSH,
+            _ if is_already_flushing => NO_FLUSH,
             Some(Submission { notification, .. }) => {
                 let flush_id = self.state.lend(now).groups.begin_flush(in_progress);
                 self.report(
@@ -450,7 +499,7 @@ impl Engine {
             submission.flush_id = flush_id;
             self.submit(now, &submission, integrations);
         }
-        for (submission, receiver) in &mut steps {
+        for StepSubmission { submission, receiver } in &mut steps {
             submission.flush_id = flush_id;
             self.submit(now, submission, &receiver.integrations);
         }
@@ -469,7 +518,8 @@ impl Engine {
     /// Records that a group has nothing to send to a receiver.
     fn withdraw(&mut self, now: Now, id: GroupId, receiver: Option<&Receiver>) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
-        let (Some(receiver), Some(group)) = (receiver, cx.state.groups.get(id)) else { return };
+        let Some(receiver) = receiver else { return };
+        let Some(group) = cx.state.groups.get(id) else { return };
         // A time interval can have ended the delivery of a deferred recipient.
         let has_pending = notifier.has_pending()
             || cx.log.all_pending().next().is_some()
@@ -500,11 +550,12 @@ impl Engine {
         self.nflog.has_changes() || self.records.unpublished() > 0
     }
 
-    /// The notifier's report comes last, so that an intent is journaled before its notification.
+    /// Each report of the notifier is handled after the changes that were queued with it, so that
+    /// an intent is journaled before its notification is sent.
     fn drain_loop(&mut self, now: Now, scope: Scope) {
-        let delivers = scope == Scope::Deliveries && self.phase() != Phase::Regrouping;
+        let polls_notifier = scope == Scope::Deliveries && self.phase() != Phase::Regrouping;
         loop {
-            let report = if delivers {
+            let report = if polls_notifier {
                 let Parts { mut cx, notifier, ids, .. } = self.parts(now);
                 notifier.poll(&mut cx, ids)
             } else {
@@ -536,20 +587,22 @@ impl Engine {
             Report::Decided(id, decision) => self.report(now, &Observation::Decided(id, decision)),
             Report::Delayed(id, wait) => self.report(now, &Observation::Delayed(id, wait)),
             Report::Settled(key) => self.report(now, &Observation::Settled(&key)),
-            Report::NewError(it, cause) => self.report(now, &Observation::NewError(&it, cause)),
-            Report::Abandoned(it) => self.report(now, &Observation::Abandoned(&it)),
+            Report::NewError(error, cause) => {
+                self.report(now, &Observation::NewError(&error, cause))
+            }
+            Report::Abandoned(alerts) => self.report(now, &Observation::Abandoned(&alerts)),
             Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
             Report::Redial(key) => {
                 self.notifier.hasten_digest(now.instant, &key);
                 self.dispatcher.retries.add(now.instant, Subject::Redial(key));
             }
             Report::RetryStep(key, at) => self.dispatcher.retries.add(at, Subject::Step(key)),
-            Report::TestFinished(it) => self.retry_refused(now, &it),
-            Report::Checked(it) => self.report(now, &Observation::Checked(&it)),
-            Report::Undelivered(it) => self.report(now, &Observation::Undelivered(&it)),
-            Report::Audited(it) => self.report(now, &Observation::Audited(&it)),
-            Report::ReplyAccepted(it) => self.report(now, &Observation::ReplyAccepted(&it)),
-            Report::ReplyIgnored(it) => self.report(now, &Observation::ReplyIgnored(&it)),
+            Report::TestFinished(finished) => self.retry_refused(now, &finished),
+            Report::Checked(check) => self.report(now, &Observation::Checked(&check)),
+            Report::Undelivered(message) => self.report(now, &Observation::Undelivered(&message)),
+            Report::Audited(record) => self.report(now, &Observation::Audited(&record)),
+            Report::ReplyAccepted(reply) => self.report(now, &Observation::ReplyAccepted(&reply)),
+            Report::ReplyIgnored(reply) => self.report(now, &Observation::ReplyIgnored(&reply)),
             Report::GossipLease(lease) => self.replication.broadcast_lease(now.instant, &lease),
             Report::Tested(id, results) => {
                 self.auditor.on_tested(id, &results);
@@ -569,9 +622,10 @@ impl Engine {
         let is_shared = change == notification_log::Change::Shared && self.replication.is_enabled();
         let is_evidence =
             !self.records.is_empty() && !matches!(change, notification_log::Change::Pending(_));
-        let Some(entry) = (is_shared || is_evidence).then(|| self.nflog.get(&key)).flatten() else {
+        if !is_shared && !is_evidence {
             return;
-        };
+        }
+        let Some(entry) = self.nflog.get(&key) else { return };
         if is_evidence {
             evidence::on_entry(&mut self.records, now.wall, self.state.config(), (&key, entry));
         }
@@ -582,7 +636,8 @@ impl Engine {
 
     fn publish_record(&mut self, now: Now, changed: &Changed) {
         let Some(record) = self.records.get(&changed.id) else { return };
-        let (key, entry) = (changed.id.encode(), record.encode());
+        let key = changed.id.encode();
+        let entry = record.encode();
         self.on_call.on_changed(now, self.state.config(), &self.records, changed, &record.content);
         if self.replication.has_peers() {
             self.on_call.on_changed_in_cluster(now, changed, &record.content);
@@ -612,8 +667,10 @@ impl Engine {
     pub(super) fn announce_leases(&mut self, now: Now) {
         for _ in 0..self.scheduler.batch_size().timers() {
             let Parts { cx, notifier, .. } = self.parts(now);
-            let Some(lease) = notifier.next_announcement(&cx) else { break };
-            lease.inspect(|lease| self.replication.broadcast_lease(now.instant, lease));
+            let Some(announcement) = notifier.next_announcement(&cx) else { break };
+            if let Some(lease) = &announcement {
+                self.replication.broadcast_lease(now.instant, lease);
+            }
         }
     }
 
@@ -645,23 +702,22 @@ impl Engine {
     }
 
     fn on_finished(&mut self, now: Now, finished: &Finished) {
-        let (plan, notification) = (&finished.plan, &finished.plan.notification);
-
-        if matches!(finished.end, End::Delivered(_))
-            && finished.attempts > 0
+        let plan = &finished.plan;
+        let is_delivered = matches!(finished.end, End::Delivered(_));
+        let was_sent = is_delivered && finished.attempts > 0;
+        if was_sent
             && plan.errand != DeliveryPurpose::StandIn
             && self.state.groups().flush_in_progress(plan.flight).is_none()
         {
             // A reload may have removed the group that would resolve these alerts.
-            for copy in notification.alerts.iter().filter(|it| !it.resolved) {
+            for copy in plan.notification.alerts.iter().filter(|copy| !copy.resolved) {
                 let id = self.state.alerts().find(copy.fingerprint, copy.alert.labels.as_bytes());
-                id.into_iter().for_each(|id| self.place(now, id));
+                if let Some(id) = id {
+                    self.place(now, id);
+                }
             }
         }
-        if matches!(finished.end, End::Delivered(_))
-            && !plan.hashes.resolved.is_empty()
-            && !self.records.is_empty()
-        {
+        if is_delivered && !plan.hashes.resolved.is_empty() && !self.records.is_empty() {
             evidence::on_delivered(&mut self.parts(now).cx, plan);
         }
         self.report(now, &Observation::Finished(finished));
@@ -673,7 +729,7 @@ impl Engine {
     fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<String>) {
         let state = self.state.lend(now);
         if error.is_none() && self.nflog.would_lose_page(&state, flush_id) {
-            state.groups.hold(flush_id);
+            state.groups.keep_resolved(flush_id, KeepResolved::PageMovedHere);
         }
         if let Some(mut flush_result) =
             state.groups.delivered(now.instant, flush_id, error, state.alerts)
@@ -724,24 +780,34 @@ impl Engine {
         let job = || self.notifier.deliveries().job_for(&finished.plan);
         let account = || job().rate_limit_scope(now.wall);
         if let Some(keys) = self.dispatcher.retries.on_finished(finished, account) {
-            keys.into_iter().for_each(|key| self.retry(now, key));
+            for key in keys {
+                self.retry(now, key);
+            }
         }
     }
 
     /// Resumes the calls that an acknowledgement has suspended, if a record is about its end.
     fn resume_calls(&mut self, now: Now, id: &record::Id) {
-        let record = self.records.get(id).filter(|_| !self.state.config().limits.is_empty());
-        let (end, alerts) = match (id, record.map(|it| &it.content)) {
-            (_, Some(record::Content::Acknowledgement(it))) => (it.ends_at, &*it.alerts),
-            (
-                record::Id::AcknowledgedFiring(hash, _),
-                Some(record::Content::AcknowledgedFiring(end)),
-            ) if end.cause == firing::Cause::Released => (now.wall, core::slice::from_ref(hash)),
+        if self.state.config().limits.is_empty() {
+            return;
+        }
+        let Some(record) = self.records.get(id) else { return };
+        let (end, alerts) = match (id, &record.content) {
+            (_, record::Content::Acknowledgement(acknowledgement)) => {
+                (acknowledgement.ends_at, &*acknowledgement.alerts)
+            }
+            (record::Id::AcknowledgedFiring(hash, _), record::Content::AcknowledgedFiring(end))
+                if end.cause == firing::Cause::Released =>
+            {
+                (now.wall, core::slice::from_ref(hash))
+            }
             _ => return,
         };
         // By the clock of a peer, the end can lie a moment ahead.
         let at = now.instant + end.since(now.wall);
-        alerts.iter().for_each(|hash| self.dispatcher.retries.add(at, Subject::Calls(*hash)));
+        for &hash in alerts {
+            self.dispatcher.retries.add(at, Subject::Calls(hash));
+        }
     }
 
     /// Submits a batch of the retries that are due.
@@ -755,13 +821,14 @@ impl Engine {
                 break;
             };
             // A later group with the same key keeps its `group_wait`.
-            let is_due = cx.state.groups.has_flushed(id)
-                || !cx.log.owed(&key).is_empty()
-                || !cx.log.deferred(&key).is_empty();
+            let is_due = cx.state.groups.has_flushed(id) || !cx.log.backlog(&key).is_empty();
             let is_current =
                 is_due && cx.has_group(id, &key) && !cx.is_left_to_twin(id, &key.receiver);
-            let to = config.receiver(&key.receiver).zip(config.integration(&key));
-            let Some((receiver, integration)) = to.filter(|_| is_current) else { continue };
+            if !is_current {
+                continue;
+            }
+            let Some(receiver) = config.receiver(&key.receiver) else { continue };
+            let Some(integration) = config.integration(&key) else { continue };
             cx.mark_refired(id);
             let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
             let alerts = on_call::select(&mut cx, id, receiver, now.wall);
@@ -815,8 +882,9 @@ impl Engine {
         let escalate::Created { record, steps, ended } =
             created.map_err(RequestError::Escalation)?;
         self.auditor.on_escalated(&record);
-        for it in &ended {
-            self.auditor.on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, it);
+        for acknowledgement in &ended {
+            self.auditor
+                .on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, acknowledgement);
         }
         let response = Response::Escalated(Box::new(Escalated { id: record.id.clone(), steps }));
         Ok(Handled::Journaled(Ok(response), "the alerts were escalated"))
@@ -824,11 +892,13 @@ impl Engine {
 
     /// Merges a recorded on-call record, as if a peer had sent it.
     pub(crate) fn replay_record(&mut self, now: Now, record: &(nflog::Key, nflog::Entry)) {
-        self.merge_entry(now, record.0.clone(), record.1.clone(), Source::Stream);
-        // History has no counts.
-        let stored = record::Id::decode(&record.0).and_then(|id| self.records.get(&id));
-        if let Some(record::Content::ManualEscalation(it)) = stored.map(|it| it.content.clone()) {
-            escalate::start_counts(&mut self.parts(now).cx, &it);
+        let (key, entry) = record;
+        self.merge_entry(now, key.clone(), entry.clone(), Source::Stream);
+        // History does not record the counts that a manual escalation starts, so start them here.
+        let stored = record::Id::decode(key).and_then(|id| self.records.get(&id));
+        let content = stored.map(|record| record.content.clone());
+        if let Some(record::Content::ManualEscalation(escalation)) = content {
+            escalate::start_counts(&mut self.parts(now).cx, &escalation);
         }
         self.drain(now, Scope::Changes);
     }
@@ -853,7 +923,8 @@ impl Engine {
         for _ in 0..FLUSHES_PER_CALL_MAX {
             let Parts { mut cx, on_call, .. } = self.parts(now);
             let Some(id) = on_call.pop_due(&mut cx.state) else { break };
-            // The flush sends the steps. If it found them in flight, it would flush once more.
+            // The group's own flush is due and will send the steps. If they were submitted here,
+            // that flush would find them in flight, and the group would flush once more.
             if cx.state.groups.is_due(now.instant, id) {
                 continue;
             }
@@ -863,8 +934,8 @@ impl Engine {
             // An alert that has expired gets no step, which a replay must know even after a crash.
             let resolved = dispatcher::resolved_members(&cx.state, id, now.wall);
             self.report(now, &Observation::Resolved(&resolved));
-            for (submission, receiver) in self.step_submissions(now, (id, &flush), steps) {
-                self.submit(now, &submission, &receiver.integrations);
+            for step in self.step_submissions(now, id, &flush, steps) {
+                self.submit(now, &step.submission, &step.receiver.integrations);
             }
         }
     }
@@ -873,20 +944,20 @@ impl Engine {
     fn step_submissions<'c>(
         &mut self,
         now: Now,
-        flush: (GroupId, &Flush<'_>),
+        id: GroupId,
+        flush: &Flush<'_>,
         steps: Vec<Selection<'c>>,
-    ) -> Vec<(Submission, &'c Receiver)> {
+    ) -> Vec<StepSubmission<'c>> {
         let mut submissions = Vec::new();
         for (receiver, alerts) in steps {
             if alerts.is_empty() || receiver.integrations.is_empty() {
-                self.withdraw(now, flush.0, Some(receiver));
+                self.withdraw(now, id, Some(receiver));
                 continue;
             }
             let Parts { cx, dispatcher, .. } = self.parts(now);
-            submissions.push((
-                dispatcher.step_notification(&cx.state, flush, receiver, &alerts),
-                receiver,
-            ));
+            let submission =
+                dispatcher.step_notification(&cx.state, (id, flush), receiver, &alerts);
+            submissions.push(StepSubmission { submission, receiver });
         }
         submissions
     }
@@ -935,26 +1006,27 @@ impl Engine {
             Outcome::Failure => BeatSource::Failure,
             Outcome::Nothing => return Ok(Handled::Done(Response::BeatAccepted)),
         };
-        let (state, records) = (self.state.lend(now), &mut self.records);
-        let posts = self.on_call.on_beats(&state, records, &beats, source);
+        let state = self.state.lend(now);
+        let posts = self.on_call.on_beats(&state, &mut self.records, &beats, source);
         self.publish_heartbeats(now, &posts);
         Ok(Handled::Journaled(Ok(Response::BeatAccepted), "the beat was accepted"))
     }
 
     /// Raises, renews and resolves the alerts of a batch of the heartbeats whose timers are due.
     pub(super) fn check_heartbeats(&mut self, now: Now) {
-        let (is_settled, count) = (self.is_synced(), self.scheduler.batch_size().timers());
-        let (state, records) = (self.state.lend(now), &mut self.records);
-        if let Some(posts) = self.on_call.check_heartbeats(&state, records, is_settled, count) {
+        let is_synced = self.is_synced();
+        let count = self.scheduler.batch_size().timers();
+        let state = self.state.lend(now);
+        let records = &mut self.records;
+        if let Some(posts) = self.on_call.check_heartbeats(&state, records, is_synced, count) {
             self.publish_heartbeats(now, &posts);
         }
     }
 
     fn record_beat_gaps(&mut self, now: Now) {
-        self.on_call
-            .take_beat_gaps()
-            .into_iter()
-            .for_each(|gap| self.report(now, &Observation::Noted(&gap)));
+        for gap in self.on_call.take_beat_gaps() {
+            self.report(now, &Observation::Noted(&gap));
+        }
     }
 
     /// Journals and gossips the records of heartbeats, and then posts their alerts.
@@ -1011,7 +1083,7 @@ impl Engine {
         Handled::Journaled(result, "the silence was expired")
     }
 
-    /// Journals, gossips and reports a silence that was changed on this node.
+    /// Journals, gossips and reports a silence that was changed on this member.
     fn publish_silence(&mut self, now: Now, id: &Id, change: SilenceChange) {
         self.track_silence(id);
         self.storage.note_silence(now.instant, self.state.silences(), id);
@@ -1027,11 +1099,9 @@ impl Engine {
 
     /// Records when a silence that was written expires.
     pub(super) fn track_silence(&mut self, id: &Id) {
-        self.state
-            .silences()
-            .table()
-            .get(&id.0)
-            .inspect(|silence| self.dispatcher.track_silence(silence));
+        if let Some(silence) = self.state.silences().table().get(&id.0) {
+            self.dispatcher.track_silence(silence);
+        }
     }
 
     /// Flushes the groups with alerts that were muted by silences or maintenance windows that have
@@ -1040,9 +1110,12 @@ impl Engine {
         let count = self.scheduler.batch_size().items();
         let ended = self.dispatcher.take_expired(now.wall, &self.state, count);
         if !ended.is_empty() {
-            // After a kill, their alerts must not count as muted at the stop.
+            // If the process is killed, the next start must know that it outlived these silences.
+            // Otherwise their alerts would count as muted at the time of the stop.
             self.note_running(now);
-            ended.iter().for_each(|it| self.state.on_silence_ended(now.wall, &it.id));
+            for silence in &ended {
+                self.state.on_silence_ended(now.wall, &silence.id);
+            }
         }
         let ended = self.dispatcher.settle_ends(now.instant, ended);
         let has_effect =
@@ -1058,16 +1131,19 @@ impl Engine {
     /// Restarts the escalations and flushes the groups of the next alerts that `ended` muted,
     /// within a budget of comparisons. Returns the first index that was not checked.
     pub(super) fn unmute_some(&mut self, now: Now, ended: &mut silence::Ended, next: u32) -> u32 {
-        let (batch, state) = (self.scheduler.batch_size(), &mut self.state.lend(now));
-        let (indexes, mut budget) = (batch.next(next, state.alerts.end()), batch.comparisons());
+        let batch = self.scheduler.batch_size();
+        let state = &mut self.state.lend(now);
+        let indexes = batch.next(next, state.alerts.end());
+        let mut budget = batch.comparisons();
         let has_steps = state.config.extensions().has_steps();
         for id in indexes.clone().map(AlertId) {
             if budget == 0 {
                 return id.0;
             }
-            // A flush notices only the mutes that it falls into, but every mute restarts a count.
-            let is_affected = |it: &&alert::Entry| {
-                it.groups > 0 && (has_steps || it.mark == alert::Mark::Suppressed)
+            // An alert is marked as suppressed only if a flush ran while it was muted. Every mute
+            // restarts the count of an escalation, so with steps the unmarked alerts matter too.
+            let is_affected = |entry: &&alert::Entry| {
+                entry.groups > 0 && (has_steps || entry.mark == alert::Mark::Suppressed)
             };
             let Some(entry) = state.alerts.get(id).filter(is_affected) else { continue };
             let (matching, comparisons) = ended.matching(&entry.alert.labels);
@@ -1097,7 +1173,7 @@ impl Engine {
         }
     }
 
-    /// Passes what has happened in the cluster to the components that it concerns.
+    /// Passes an event of the cluster to the components that it concerns.
     fn on_notice(&mut self, now: Now, notice: Notice) {
         match notice {
             Notice::Records(records, source) => {
@@ -1140,7 +1216,7 @@ impl Engine {
                 self.end_records(now, records);
                 return None;
             };
-            // An entry is evidence for the on-call records that follow it.
+            // A log entry can change on-call records. Apply that before the peer's next record.
             if is_new || self.has_changes() {
                 self.drain(now, Scope::Changes);
             }
@@ -1157,7 +1233,7 @@ impl Engine {
         source: Source,
     ) -> bool {
         if let Some(id) = record::Id::decode(&key) {
-            return self.merge_record(now, &id, (&key, &entry), source);
+            return self.merge_record(now, &id, &key, &entry, source);
         }
         let entry = Notified::decode(entry);
         if self.nflog.get(&key) == Some(&entry) {
@@ -1166,14 +1242,16 @@ impl Engine {
         }
 
         let old = self.nflog.get(&key);
-        let replaced_at = old.map(|it| it.timestamp);
+        let replaced_at = old.map(|old| old.timestamp);
         let is_limited = self.state.config().limit(&key.receiver).is_some();
-        // Alertmanager has forgotten the alerts from before a time in which no member ran.
         let resumed_at = self.state.downtime().resumed_at();
+        let spans_downtime = |old_at| old_at < resumed_at && resumed_at < entry.timestamp;
+        // Alertmanager has forgotten the alerts from before a time in which no member ran, so an
+        // entry that it wrote since then may omit alerts that the old entry lists.
         let may_omit = entry.lineage().is_none()
             && self.replication.cluster().is_some_and(Cluster::is_mixed)
-            && replaced_at.is_some_and(|at| at < resumed_at && resumed_at < entry.timestamp);
-        let old = old.filter(|_| is_limited || may_omit).cloned();
+            && replaced_at.is_some_and(spans_downtime);
+        let old = if is_limited || may_omit { old.cloned() } else { None };
         let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
         if has_won {
             self.report(now, &Observation::EntryMerged(&key, replaced_at));
@@ -1192,7 +1270,7 @@ impl Engine {
                 );
             }
             self.replication.relay_entry(now.instant, &key, source, || entry.encode());
-            if let Some(old) = old.filter(|_| may_omit) {
+            if may_omit && let Some(old) = old {
                 self.nflog.keep_omitted(now.wall, &key, &old);
             }
         }
@@ -1212,7 +1290,8 @@ impl Engine {
         &mut self,
         now: Now,
         id: &record::Id,
-        (key, entry): (&nflog::Key, &nflog::Entry),
+        key: &nflog::Key,
+        entry: &nflog::Entry,
         source: Source,
     ) -> bool {
         let record = Record::decode(id, entry);
@@ -1231,7 +1310,8 @@ impl Engine {
     }
 
     fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) -> bool {
-        let (id, is_ignored) = (silence.id.clone(), silence.is_for_some_receivers());
+        let id = silence.id.clone();
+        let is_ignored = silence.is_for_some_receivers();
         let is_new = self.state.merge_silence(now.wall, silence);
         if is_new {
             if let Some(silence) = self.state.silences().table().get(&id.0) {

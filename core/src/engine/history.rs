@@ -15,7 +15,7 @@ use core::time::Duration;
 
 use self::{
     mutes::RecordedMutes,
-    packing::{InitialState, Note, NoteKind},
+    packing::{InitialState, NewFile, Note, NoteKind},
     record::HISTORY_STATE_MAX,
 };
 use super::{Output, Work, effects::Effects, observation::ObserverContext};
@@ -67,7 +67,7 @@ const NOTES_PER_CHUNK: usize = 256;
 /// the gap that a crash leaves, without waking an idle server.
 const ALIVE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The history of a node.
+/// The history of an engine.
 #[derive(Debug)]
 pub(super) struct History {
     /// The notes since the last encoding job. They are chunked because many can accumulate while
@@ -85,13 +85,12 @@ pub(super) struct History {
     size_max: u64,
     /// The size at which a new file is started.
     file_bytes: u64,
-    /// The free space when files were last removed for lack of it, and until when a measurement may
-    /// not show their removal yet.
-    removing: Option<(u64, Instant)>,
+    /// The last removal of files for lack of free space.
+    removing: Option<Removal>,
     /// The existing files; the last one is being written.
     files: VecDeque<HistoryFile>,
-    /// Encoded blocks that are not written yet, with their file numbers.
-    packed: VecDeque<(u64, Vec<u8>)>,
+    /// Encoded blocks that are not written yet.
+    packed: VecDeque<Block>,
     ids: Counter,
     busy: Option<RecordId>,
     /// The number of the file that was written last.
@@ -114,8 +113,33 @@ pub(super) struct History {
     /// The duration of the last finished delivery attempt.
     last_attempt: Duration,
     mutes: RecordedMutes,
-    /// The state that the node was restored from, kept until the first file is started.
+    /// The state that the engine was restored from, kept until the first file is started.
     restored: Option<Box<Saved>>,
+}
+
+/// A removal of history files, which the file system may not have completed.
+#[derive(Clone, Copy, Debug)]
+struct Removal {
+    /// The free space before the removal, in bytes.
+    free_before: u64,
+    /// Until when a measurement of the free space may not show the removal yet.
+    until: Instant,
+}
+
+/// Encoded bytes to append to a history file.
+#[derive(Debug)]
+struct Block {
+    /// The number of the file.
+    number: u64,
+    bytes: Vec<u8>,
+}
+
+/// A history file that can be read.
+#[derive(Debug)]
+pub(super) struct StoredFile {
+    pub(super) name: String,
+    pub(super) path: Arc<str>,
+    pub(super) bytes: u64,
 }
 
 /// The writer, or the job that currently owns it.
@@ -127,12 +151,12 @@ enum Packer {
 }
 
 impl History {
-    /// Creates the history of a node. Returns `None` if history is disabled.
+    /// Creates the history of an engine. Returns `None` if history is disabled.
     pub(super) fn new(now: Instant, settings: &Settings, saved: &Saved) -> Option<Self> {
-        let files = saved.history.clone().filter(|_| !settings.history_retention.is_zero())?;
-        if settings.history_size_max == 0 {
+        if settings.history_retention.is_zero() || settings.history_size_max == 0 {
             return None;
         }
+        let files = saved.history.clone()?;
         let written = files.last().map_or(0, |file| file.number);
         let restored =
             (saved.alerts.len().max(saved.nflog.len()) <= HISTORY_STATE_MAX).then(|| {
@@ -260,13 +284,14 @@ impl History {
         }
         if !block.is_empty() {
             self.appended_bytes += block.len() as u64;
-            self.packed.push_back((self.number(), block));
+            self.packed.push_back(Block { number: self.number(), bytes: block });
         }
-        if let Some((began, bytes)) = file {
-            (self.initial_bytes, self.appended_bytes) = (bytes.len() as u64, 0);
+        if let Some(NewFile { began, bytes }) = file {
+            self.initial_bytes = bytes.len() as u64;
+            self.appended_bytes = 0;
             let number = self.number() + 1;
             self.files.push_back(HistoryFile { number, bytes: 0, began });
-            self.packed.push_back((number, bytes));
+            self.packed.push_back(Block { number, bytes });
         }
     }
 
@@ -314,13 +339,19 @@ impl History {
         }
     }
 
-    /// Returns the names, paths and sizes of the files that cover the time from `since` on.
-    pub(super) fn files_since(&self, since: Timestamp) -> Vec<(String, Arc<str>, u64)> {
+    /// Returns the files that cover the time from `since` on.
+    pub(super) fn files_since(&self, since: Timestamp) -> Vec<StoredFile> {
         let us = since.as_micros();
         // The last file that started earlier contains the state at that time.
         let first = self.files.iter().rposition(|file| file.began <= us).unwrap_or(0);
         let files = self.files.iter().skip(first).filter(|file| file.bytes > 0);
-        files.map(|file| (file_name(file.number), self.path_of(file.number), file.bytes)).collect()
+        files
+            .map(|file| StoredFile {
+                name: file_name(file.number),
+                path: self.path_of(file.number),
+                bytes: file.bytes,
+            })
+            .collect()
     }
 
     /// Pauses history and removes old files, to make room after a journal or checkpoint write
@@ -339,8 +370,9 @@ impl History {
     /// the current file too, history pauses.
     pub(super) fn fit(&mut self, now: Now, volume: Volume, shortage: u64, fx: &mut Effects) {
         self.file_bytes = HISTORY_FILE_BYTES.min(volume.file_bytes());
-        let is_stale =
-            self.removing.is_some_and(|(free, until)| volume.free <= free && now.instant < until);
+        let is_stale = self.removing.is_some_and(|removal| {
+            volume.free <= removal.free_before && now.instant < removal.until
+        });
         if shortage == 0 || is_stale {
             return;
         }
@@ -351,17 +383,18 @@ impl History {
         }
         // A write in flight would create its file again.
         if before - self.size().bytes < shortage && self.busy.is_none() {
-            gone.extend(self.files.iter().filter(|it| it.bytes > 0).map(|it| it.number));
+            gone.extend(self.files.iter().filter(|file| file.bytes > 0).map(|file| file.number));
             // The last one stays in the list, so that its number is not used again.
-            let last = self.files.pop_back().map(|it| HistoryFile {
+            let last = self.files.pop_back().map(|file| HistoryFile {
                 bytes: 0,
                 began: now.wall.as_micros(),
-                ..it
+                ..file
             });
             self.files = last.into_iter().collect();
         }
         if !gone.is_empty() {
-            self.removing = Some((volume.free, now.instant + REMOVAL_TIME));
+            self.removing =
+                Some(Removal { free_before: volume.free, until: now.instant + REMOVAL_TIME });
             fx.log(Event::HistoryDeleted { bytes: before - self.size().bytes, free: volume.free });
             fx.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
         }
@@ -395,7 +428,8 @@ impl History {
         let now = cx.now;
 
         let begins = self.is_due && !is_shutting_down;
-        let is_wanted = is_shutting_down && !self.notes.is_empty()
+        let is_final = is_shutting_down && !self.notes.is_empty();
+        let is_wanted = is_final
             || self.weight >= HISTORY_BUFFER_RECORDS
             || self.due.is_some_and(|due| due <= now.instant);
         if !begins && !is_wanted {
@@ -406,8 +440,8 @@ impl History {
         let is_light = !begins && self.weight <= LIGHT_WEIGHT_MAX;
         let mut notes = self.take_notes();
         if !self.has_begun || self.has_gap {
-            // The new file starts with their result, and the previous file must not appear to
-            // continue.
+            // The initial state of the new file includes the effects of these notes, and the
+            // previous file must not appear to continue.
             notes.clear();
         }
         let initial_state = begins.then(|| self.open_file(cx));
@@ -451,7 +485,7 @@ impl History {
         if self.busy.is_some() {
             return;
         }
-        let Some((number, bytes)) = self.packed.pop_front() else { return };
+        let Some(Block { number, bytes }) = self.packed.pop_front() else { return };
         let file = self.files.iter_mut().find(|file| file.number == number);
         let file = file.expect("a file is kept until its blocks are written");
         file.bytes += bytes.len() as u64;
@@ -491,10 +525,8 @@ pub(super) fn running_state(cx: &ObserverContext<'_>) -> Option<State> {
 fn initial_state(cx: &ObserverContext<'_>) -> InitialState {
     let now = cx.now;
     // A very large server records only the alerts that fire or resolve later.
-    let (has_alerts, has_log) = (
-        cx.alerts.len() <= HISTORY_STATE_MAX,
-        cx.log.entries().len() + cx.records.len() <= HISTORY_STATE_MAX,
-    );
+    let has_alerts = cx.alerts.len() <= HISTORY_STATE_MAX;
+    let has_log = cx.log.entries().len() + cx.records.len() <= HISTORY_STATE_MAX;
     let members = cx.cluster.iter().flat_map(|cluster| cluster.members());
     InitialState {
         now,

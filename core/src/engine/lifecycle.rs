@@ -1,7 +1,7 @@
-//! The start of a node, its reloads, and the forks and replays that simulations run.
+//! The start of an engine, its reloads, and the forks and replays that simulations run.
 //!
 //! History has the effects of posts, not each post, and the waits for peers and receivers, not
-//! their causes. A replay therefore changes a node in ways that no input can.
+//! their causes. A replay therefore changes an engine in ways that no input can.
 
 use alloc::{boxed::Box, collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -19,7 +19,7 @@ use super::{
     on_call::OnCall,
     parts::Parts,
     phase::Scope,
-    reloader::{Loading, Progress, Reloader},
+    reloader::{Loading, PostponedAlerts, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
     state::{NewStart, State},
@@ -31,6 +31,7 @@ use crate::{
         firing::{Cause, End},
     },
     cli::Settings,
+    cluster::Cluster,
     config::{Config, Receiver},
     delivery::Deliveries,
     event::{Event, Part},
@@ -54,7 +55,7 @@ use crate::{
 
 // Start.
 impl Engine {
-    /// Creates a node. Drain [`poll`](Self::poll) before the first input.
+    /// Creates an engine. Drain [`poll`](Self::poll) before the first input.
     pub fn new(now: Now, start: Start) -> Self {
         let Start { settings, external_url, hostname, config, gossip, saved, seed } = start;
 
@@ -68,7 +69,7 @@ impl Engine {
         deliveries.set_environment(settings.environment.clone());
         deliveries.redact(&config.expanded);
         deliveries.configure(config.template_set(), true);
-        let mut node = Self {
+        let mut engine = Self {
             state: State::new(now, &settings, config.clone(), seed),
             nflog: NotificationLog::new(Log::new(settings.data_retention), settings.data_retention),
             dispatcher: Dispatcher::new(external_url.clone(), settings.dispatch_flush_on_unmute),
@@ -87,33 +88,37 @@ impl Engine {
             now,
         };
 
-        node.report(now, &Observation::Configured(&config));
+        engine.report(now, &Observation::Configured(&config));
 
-        node.notifier.configure_fallbacks(now.instant, &config);
-        node.notifier.configure_following(now.instant, &config);
-        node.observers.configure(now, &config, &node.settings, &mut node.effects);
-        node.report(now, &Observation::Started);
-        let abandoned = node.restore(now, saved);
-        node.note_run_length(now);
-        node.on_call.start(&node.state.lend(now), &mut node.records);
-        let Parts { cx, notifier, .. } = node.parts(now);
+        engine.notifier.configure(now.instant, &config);
+        engine.observers.configure(now, &config, &engine.settings, &mut engine.effects);
+        engine.report(now, &Observation::Started);
+        let abandoned = engine.restore(now, saved);
+        engine.note_run_length(now);
+        engine.on_call.start(&engine.state.lend(now), &mut engine.records);
+        let Parts { cx, notifier, .. } = engine.parts(now);
         notifier.resume_following(&cx);
-        node.drain(now, Scope::Changes);
-        if node.replication.is_enabled() {
+        engine.drain(now, Scope::Changes);
+        if engine.replication.is_enabled() {
             // No notification is sent until the cluster has settled.
-            node.notifier.await_cluster();
-            node.check_sync(now);
-            node.replication.join(now.instant, node.observers.metrics_mut());
-            node.drain(now, Scope::Changes);
+            engine.notifier.await_cluster();
+            engine.check_sync(now);
+            engine.replication.join(now.instant, engine.observers.metrics_mut());
+            engine.drain(now, Scope::Changes);
         }
-        node.write_observations(now, false);
-        // History records nothing until its first file is started.
-        abandoned.iter().for_each(|it| node.report(now, &Observation::Abandoned(it)));
-        node.settings.capabilities.clone().into_iter().for_each(|it| node.enable(it));
-        node
+        engine.write_observations(now, false);
+        // These are reported only now, because history records nothing before its first file is
+        // started.
+        for alerts in &abandoned {
+            engine.report(now, &Observation::Abandoned(alerts));
+        }
+        for capability in engine.settings.capabilities.clone() {
+            engine.enable(capability);
+        }
+        engine
     }
 
-    /// Restores the saved state, and returns the owed alerts whose integration no longer exists.
+    /// Restores the saved state, and returns the pending alerts whose integration no longer exists.
     fn restore(&mut self, now: Now, mut saved: Saved) -> Vec<Abandoned> {
         self.observers.restore_health(saved.health);
         let counts = [
@@ -133,11 +138,15 @@ impl Engine {
             .filter(|silence| silence.is_for_some_receivers())
             .map(|silence| silence.id.clone())
             .collect();
-        ignored.iter().for_each(|id| self.warn_ignored(id));
-        let logged_at = saved.nflog.iter().map(|(_, it)| it.timestamp).max().unwrap_or_default();
+        for id in &ignored {
+            self.warn_ignored(id);
+        }
+        let logged_at =
+            saved.nflog.iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
         self.records = OnCallStore::extract(&mut saved.nflog, self.settings.data_retention);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
-        let logged_at = self.nflog().all().map(|(_, it)| it.timestamp).fold(logged_at, Ord::max);
+        let logged_at =
+            self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);
         self.nflog.mark_refired(now.wall, |_| true);
         let (restored, stopped_at) =
             self.state.restore_alerts(now.wall, saved.alerts, &saved.groups, logged_at);
@@ -196,10 +205,11 @@ impl Engine {
 
 // Reloads.
 impl Engine {
-    /// Continues a reload after one of its steps. `input` names an unexpected result.
-    pub(super) fn on_loading(&mut self, now: Now, loading: Loading, input: (&str, u64)) {
+    /// Continues a reload after one of its steps. `what` and `id` identify the step's result in
+    /// the log, in case no reload waited for it.
+    pub(super) fn on_loading(&mut self, now: Now, loading: Loading, what: &str, id: u64) {
         let mut config = match loading {
-            Loading::Unexpected => return self.ignore(input.0, input.1),
+            Loading::Unexpected => return self.ignore(what, id),
             Loading::Continues => return,
             Loading::Failed(error) => return self.end_reload(Err(error)),
             Loading::Loaded(config) => config,
@@ -215,7 +225,8 @@ impl Engine {
         }
         self.mark_refired(now);
         if self.reloader.is_dry_run() {
-            let (view, config) = (self.view(), Box::new(Arc::unwrap_or_clone(config)));
+            let view = self.view();
+            let config = Box::new(Arc::unwrap_or_clone(config));
             self.reloader.begin_dry_run(view, config, &self.settings, &mut self.effects);
         } else if Reloader::needs_regrouping(
             &self.state,
@@ -223,7 +234,8 @@ impl Engine {
             &config,
             self.scheduler.batch_size().items(),
         ) {
-            let (settings, has_peers) = (self.settings.clone(), self.replication.has_peers());
+            let settings = self.settings.clone();
+            let has_peers = self.replication.has_peers();
             let job =
                 Regroup::new(self.view(), &self.state, &self.nflog, settings, config, has_peers);
             self.reloader.begin_regrouping(job, &mut self.effects);
@@ -254,20 +266,23 @@ impl Engine {
         let old = self.state.replace_config(config);
         self.state.rebuild_inhibitor(&old);
         // Most reloads do not change the grouping, and then need no synchronous scan of the state.
-        let before = (!self.state.config().tree.groups_as(&old.tree)).then(|| {
-            let before = self.state.group_states(now, &old);
-            let routes = super::notification_log::OldRoutes::new(&old, self.state.alerts());
+        let old_grouping = if self.state.config().tree.groups_as(&old.tree) {
+            None
+        } else {
+            let old_groups = self.state.group_states(now, &old);
+            let old_routes = super::notification_log::OldRoutes::new(&old, self.state.alerts());
             self.state.regroup(now, &old, &mut self.nflog);
-            (before, routes)
-        });
+            Some((old_groups, old_routes))
+        };
         self.configure_components(now, &old);
-        if let Some((before, routes)) = before {
+        if let Some((old_groups, old_routes)) = old_grouping {
             let has_peers = self.replication.has_peers();
-            self.state.inherit(now, &routes, &mut self.nflog, has_peers, &mut self.effects);
-            let (state, log) = (self.state.lend(now), &mut self.nflog);
+            self.state.inherit(now, &old_routes, &mut self.nflog, has_peers, &mut self.effects);
+            let state = self.state.lend(now);
+            let log = &mut self.nflog;
             ReturnedEntries::find(&state, log, &old).distrust(&state, log, usize::MAX);
             self.continue_notifications(now, &old, true);
-            for id in self.state.groups_not_in(now, &before) {
+            for id in self.state.groups_not_in(now, &old_groups) {
                 self.note_group(now, id);
             }
         } else if self.state.config().hash != old.hash {
@@ -283,26 +298,28 @@ impl Engine {
         let keeps_memory = self.state.config().receivers == old.receivers;
         self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
         self.notifier.deliveries_mut().redact(&self.state.config().expanded);
-        self.notifier.configure_fallbacks(now.instant, self.state.config());
-        self.notifier.configure_following(now.instant, self.state.config());
+        self.notifier.configure(now.instant, self.state.config());
         self.on_call.configure(&self.state.lend(now), &mut self.records);
         self.drain(now, Scope::Changes);
         self.dispatcher.configure(now.wall, self.state.config());
         self.observers.configure(now, self.state.config(), &self.settings, &mut self.effects);
         self.report(now, &Observation::Switched);
         self.auditor.on_configured(self.reloader.callers(), old, self.state.config());
-        let rosters = [old, &**self.state.config()].map(|it| it.roster(self.records.overrides()));
-        self.reloader.compare_shifts(now.wall, rosters, &mut self.effects);
+        let old_roster = old.roster(self.records.overrides());
+        let new_roster = self.state.config().roster(self.records.overrides());
+        self.reloader.compare_shifts(now.wall, old_roster, new_roster, &mut self.effects);
     }
 
-    /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns
+    /// Moves pending alerts to the groups that they have now, if they `may_have_moved`, and returns
     /// those that no integration can get any more.
     fn move_pending(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
         let Parts { cx, notifier, .. } = self.parts(now);
         let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
-        let (owed, abandoned) =
+        let (pending, abandoned) =
             cx.log.move_pending(&cx.state, cx.records.overrides(), may_have_moved, has_digest);
-        owed.into_iter().for_each(|id| self.place(now, id));
+        for id in pending {
+            self.place(now, id);
+        }
         abandoned
             .into_iter()
             .map(|(key, alerts, reason)| Abandoned { key, alerts, reason })
@@ -313,33 +330,32 @@ impl Engine {
     /// changes something.
     fn continue_notifications(&mut self, now: Now, old: &Config, is_regrouped: bool) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
-        notifier.reconfigure(&mut cx);
-        let place = cx.cluster.filter(|_| cx.has_peers()).map(|it| it.position());
-        cx.log.follow_integrations(now.wall, (old, cx.state.config), place);
-        self.move_pending(now, is_regrouped)
-            .iter()
-            .for_each(|it| self.report(now, &Observation::Abandoned(it)));
+        notifier.continue_deliveries(&mut cx);
+        let position = if cx.has_peers() { cx.cluster.map(Cluster::position) } else { None };
+        cx.log.follow_integrations(now.wall, (old, cx.state.config), position);
+        for alerts in &self.move_pending(now, is_regrouped) {
+            self.report(now, &Observation::Abandoned(alerts));
+        }
         self.drain(now, Scope::Deliveries);
-        let before: BTreeMap<&str, &Receiver> =
-            old.receivers.iter().map(|it| (&*it.name, it)).collect();
+        let config = self.state.config();
+        let old_receivers: BTreeMap<&str, &Receiver> =
+            old.receivers.iter().map(|receiver| (&*receiver.name, receiver)).collect();
         let is_changed = |new: &&Receiver| {
-            let has_on_call = |it: &Config| it.extensions().schedules.target(&new.name).is_some();
+            let has_on_call =
+                |config: &Config| config.extensions().schedules.target(&new.name).is_some();
             // Only a flush makes the first page of the person on call due.
-            has_on_call(self.state.config()) && !has_on_call(old)
-                || before
-                    .get(&*new.name)
-                    .is_none_or(|it| old.as_written(it) != self.state.config().as_written(new))
+            let gains_on_call = has_on_call(config) && !has_on_call(old);
+            let differs = |previous: &&Receiver| old.as_written(previous) != config.as_written(new);
+            gains_on_call || old_receivers.get(&*new.name).is_none_or(differs)
         };
-        let changed = self
-            .state
-            .config()
+        let changed = config
             .receivers
             .iter()
             .filter(is_changed)
-            .map(|it| it.name.clone())
+            .map(|receiver| receiver.name.clone())
             .collect();
         self.report(now, &Observation::ReceiversChanged(&changed));
-        // New groups have their resolved alerts back already.
+        // A regrouping has already returned the resolved alerts to their groups.
         self.begin_task(now, Task::Reconfigure { changed, next: 0, then_rejoins: !is_regrouped });
     }
 
@@ -351,15 +367,24 @@ impl Engine {
 
     /// Runs the next batch of the regrouping in progress, and resumes notifications after the last.
     pub(super) fn regroup_some(&mut self, now: Now) {
-        let (state, log, fx) = (&mut self.state, &mut self.nflog, &mut self.effects);
-        match self.reloader.regroup_batch(now, state, log, self.scheduler.batch_size(), fx) {
+        let progress = self.reloader.regroup_batch(
+            now,
+            &mut self.state,
+            &mut self.nflog,
+            self.scheduler.batch_size(),
+            &mut self.effects,
+        );
+        match progress {
             Progress::Nothing => {}
             Progress::Switched(old) => {
                 self.configure_components(now, &old);
                 self.announce_config(now);
             }
-
-            Progress::Rescheduled(ids) => ids.into_iter().for_each(|id| self.note_group(now, id)),
+            Progress::Rescheduled(ids) => {
+                for id in ids {
+                    self.note_group(now, id);
+                }
+            }
             Progress::AlertsRemain => {
                 if self.place_postponed(now, self.scheduler.batch_size().expensive_items()) {
                     self.end_regrouping(now);
@@ -370,9 +395,13 @@ impl Engine {
 
     /// Adds one batch of the postponed alerts to their groups. Returns whether none are left.
     fn place_postponed(&mut self, now: Now, count: usize) -> bool {
-        let ([new, returned], is_last) = self.reloader.take_alerts(count);
-        new.into_iter().for_each(|id| self.place(now, id));
-        returned.into_iter().for_each(|id| self.complete(now, id));
+        let PostponedAlerts { new, returned, is_last } = self.reloader.take_alerts(count);
+        for id in new {
+            self.place(now, id);
+        }
+        for id in returned {
+            self.complete(now, id);
+        }
         is_last
     }
 
@@ -382,7 +411,9 @@ impl Engine {
         if let Some(result) = &result {
             self.continue_notifications(now, &result.old, result.is_regrouped);
         }
-        postponed.into_iter().for_each(|input| self.take(now, input));
+        for input in postponed {
+            self.take(now, input);
+        }
         if let Some(result) = result {
             self.retry_failed(now, &result.old);
             self.end_reload(Ok(()));
@@ -403,17 +434,17 @@ impl Engine {
 
 // Forks, which continue from a view to forecast notifications.
 impl Engine {
-    /// Creates a node from a view, without a cluster or deliveries in flight. `config` must match
-    /// the view's configuration in everything that affects notification decisions.
+    /// Creates an engine from a view, without a cluster or deliveries in flight. `config` must
+    /// match the view's configuration in everything that affects notification decisions.
     pub(crate) fn fork(view: &View, settings: Arc<Settings>, config: Arc<Config>) -> Self {
         let start = Start::new(settings, config, Seed::from_number(0));
-        let mut node = Self::new(view.at, start);
-        node.disable_heartbeats();
-        node.state.continue_from(view, Groups::default());
-        node.nflog = NotificationLog::new(view.nflog.clone(), node.settings.data_retention);
-        node.records = view.trail.outlook.records.clone();
-        node.dispatcher.start(view.at.wall, &node.state);
-        node
+        let mut engine = Self::new(view.at, start);
+        engine.disable_heartbeats();
+        engine.state.continue_from(view, Groups::default());
+        engine.nflog = NotificationLog::new(view.nflog.clone(), engine.settings.data_retention);
+        engine.records = view.trail.outlook.records.clone();
+        engine.dispatcher.start(view.at.wall, &engine.state);
+        engine
     }
 
     /// Stops the monitoring of heartbeats for good, in a simulation that gets no beats. Their
@@ -422,13 +453,13 @@ impl Engine {
         self.on_call.disable_heartbeats();
     }
 
-    /// Copies the owed alerts of the view's node to a fork.
+    /// Copies the pending alerts of the view's engine to a fork.
     pub(crate) fn adopt_pending(&mut self, view: &View) {
         self.nflog.adopt_pending(view.trail.outlook.pending.clone());
     }
 
     /// Sends at once, in a fork, the notifications that were in progress for a group: those with
-    /// owed alerts, and the repeats that were due at its last `tick`.
+    /// pending alerts, and the repeats that were due at its last `tick`.
     pub(crate) fn resume_flush(&mut self, now: Now, id: GroupId, tick: Timestamp) {
         let config = self.state.config().clone();
         let Parts { mut cx, dispatcher, notifier, .. } = self.parts(now);
@@ -438,18 +469,23 @@ impl Engine {
         }
         let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, now.wall);
         let mut submission = dispatcher.notification(&mut cx.state, id, &flush, &mut Vec::new());
-        let (route, group_key) = (flush.route, &submission.notification.group_key);
+        let route = flush.route;
+        let group_key = &submission.notification.group_key;
         let was_due = |integration: &&Arc<Integration>| {
             let key = integration.log_key(group_key, &route.receiver);
-            let repeats = |it: &Notified| {
-                !it.firing.is_empty() && it.timestamp + route.repeat_interval < tick
+            let repeats = |entry: &Notified| {
+                !entry.firing.is_empty() && entry.timestamp + route.repeat_interval < tick
             };
             cx.log.pending(&key).is_some() || cx.log.get(&key).is_some_and(repeats)
         };
-        let integrations = config.receiver(&route.receiver).map_or(&[][..], |it| &it.integrations);
+        let integrations =
+            config.receiver(&route.receiver).map_or(&[][..], |receiver| &receiver.integrations);
         // Until the cluster has settled, every integration's delivery is open and undecided.
         let awaits_cluster = !notifier.is_settled();
-        let due: Vec<_> = integrations.iter().filter(|it| awaits_cluster || was_due(it)).collect();
+        let due: Vec<_> = integrations
+            .iter()
+            .filter(|integration| awaits_cluster || was_due(integration))
+            .collect();
         if due.is_empty() || flush.alerts.is_empty() {
             return;
         }
@@ -485,9 +521,11 @@ impl Engine {
 
 // Replays of history.
 impl Engine {
-    /// Completes the start of a replay's node.
+    /// Completes the start of a replay's engine.
     pub(crate) fn replay_start(&mut self, now: Now, restart: &Restart) {
-        self.state.begin_replay(restart.running.as_ref().map_or(now.wall, |it| it.0.started_at));
+        let started_at =
+            restart.running.as_ref().map_or(now.wall, |(running, _)| running.started_at);
+        self.state.begin_replay(started_at);
         if restart.awaits_cluster {
             self.notifier.await_cluster();
         }
@@ -522,15 +560,15 @@ impl Engine {
     }
 
     fn continue_groups(&mut self, now: Now, timers: &[Timer], states: &[AlertState]) {
-        // The node must not extend the recorded alerts once more.
+        // Discard the due wake-ups, which would extend the recorded alerts once more.
         self.state.wake_up(now.wall);
         for (id, tick) in self.state.continue_groups(now, timers, states) {
             self.resume_flush(now, id, tick);
         }
     }
 
-    /// Returns the state that this node would start from after a recorded restart: the alerts
-    /// and silences that the server read then, with this node's notifications and timers.
+    /// Returns the state that this engine would start from after a recorded restart: the alerts
+    /// and silences that the server read then, with this engine's notifications and timers.
     pub(crate) fn replay_restart(&self, now: Now, restart: &Restart) -> Saved {
         let mut saved = restart.saved.clone();
         if restart.is_complete && saved.groups.is_empty() && saved.alerts.is_empty() {
@@ -538,8 +576,8 @@ impl Engine {
             return saved;
         }
         let own = persist::decode(&self.state_to_save(now, 0).encode()).unwrap_or_default();
-        // Garbage collection follows this node's groups, not those of the recorded server.
-        saved.alerts.retain(|it| !it.is_resolved(self.now.wall) || self.has_alert(it));
+        // Garbage collection follows this engine's groups, not those of the recorded server.
+        saved.alerts.retain(|alert| !alert.is_resolved(self.now.wall) || self.has_alert(alert));
         // Of two alerts with the same labels the first one counts.
         saved.alerts.extend(own.alerts.into_iter().filter(|alert| alert.is_resolved(restart.wall)));
         saved.nflog = own.nflog;
@@ -574,12 +612,15 @@ impl Engine {
 
     /// Puts a resolved alert that was posted into its groups.
     pub(crate) fn replay_rejoin(&mut self, now: Now, alert: &Alert) {
-        self.state.find_alert(alert).into_iter().for_each(|id| self.rejoin(now, id));
+        if let Some(id) = self.state.find_alert(alert) {
+            self.rejoin(now, id);
+        }
     }
 
     /// Begins the new firing of an alert that was last posted at `posted_at`, before a downtime.
     pub(crate) fn replay_new_start(&mut self, now: Now, alert: &Alert, posted_at: Timestamp) {
-        let (fingerprint, starts_at) = (alert.labels.fingerprint(), alert.starts_at);
+        let fingerprint = alert.labels.fingerprint();
+        let starts_at = alert.starts_at;
         let end = End::new(posted_at, starts_at.at.min(now.wall), Cause::Restarted);
         let new =
             self.state.find_alert(alert).map(|id| (id, NewStart { fingerprint, starts_at, end }));
@@ -597,7 +638,7 @@ impl Engine {
 
     /// Gives alerts the ends that they got after a start or a pause.
     pub(crate) fn replay_extension(&mut self, now: Now, alerts: &[AlertState]) {
-        // The node must not extend them once more.
+        // Discard the due wake-ups, which would extend these alerts once more.
         self.state.wake_up(now.wall);
         if self.now.wall < now.wall {
             self.state.resume(now, self.now.wall, &self.nflog);
@@ -636,13 +677,12 @@ impl Engine {
     /// Retries the notifications of a failure that is over. The real backoff was random.
     pub(crate) fn replay_recovery(&mut self, now: Now, failure: &Failure) {
         let Some(receiver) = self.state.config().receiver(&failure.receiver) else { return };
-        let mut integrations = receiver.integrations.iter();
-        let Some(found) = integrations.find(|it| *integration_name(it) == *failure.integration)
-        else {
-            return;
+        let has_failed = |integration: &&Arc<Integration>| {
+            *integration_name(integration) == *failure.integration
         };
+        let Some(integration) = receiver.integrations.iter().find(has_failed) else { return };
         let group_key = failure.group_key.as_deref().unwrap_or_default();
-        let key = found.log_key(&group_key.into(), &receiver.name);
+        let key = integration.log_key(&group_key.into(), &receiver.name);
         self.notifier.retry_now(&key, failure.group_key.is_none());
         self.drain(now, Scope::Deliveries);
     }
@@ -654,6 +694,7 @@ impl Engine {
 
     /// Returns the state with which a file of this running process would begin now.
     pub(crate) fn history_state(&mut self, now: Now) -> Option<detail::State> {
-        history::running_state(&self.observing(now).0)
+        let (cx, ..) = self.observing(now);
+        history::running_state(&cx)
     }
 }

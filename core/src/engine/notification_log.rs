@@ -1,11 +1,12 @@
 //! The notification log: the last notified state of each integration, and the [`ledger`] of the
 //! alerts that are pending for it.
 //!
-//! Entries are shared with peers. An alert is pending (*owed*) from the flush that finds it due
-//! until it is delivered; that is local, and is stored with the entry so that it survives a
-//! restart. An alert is *unconfirmed* (see [`crate::nflog::notified`]) if the receiver may or may
-//! not consider it firing.
+//! Entries are shared with peers. An alert is *pending* from the flush that finds it due until it
+//! is delivered; that is local, and is stored with the entry so that it survives a restart. An
+//! alert is *unconfirmed* (see [`crate::nflog::notified`]) if the receiver may or may not consider
+//! it firing.
 
+mod backlog;
 mod inherit;
 mod ledger;
 mod positions;
@@ -21,6 +22,7 @@ use alloc::{
 use core::{cell::Cell, time::Duration};
 
 pub(super) use self::{
+    backlog::Backlog,
     inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration, keys_like},
     ledger::Cause,
     returned::ReturnedEntries,
@@ -86,7 +88,7 @@ struct Departure {
 
 /// Why an alert becomes unconfirmed.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Doubt {
+enum Uncertainty {
     /// The receiver may never have got it.
     Delivery,
     /// The receiver has got it, but it has resolved and fired again since.
@@ -98,7 +100,7 @@ enum Doubt {
 pub(super) enum Change {
     /// The entry changed and must be gossiped.
     Shared,
-    /// The entry changed, for this node only.
+    /// The entry changed, for this member only.
     Local,
     /// The pending notification changed. The delivery, if any, waits for the write.
     Pending(Option<DeliveryId>),
@@ -136,7 +138,7 @@ impl NotificationLog {
         self.ledger.pending().clone()
     }
 
-    /// Continues with the pending notifications of another node.
+    /// Continues with the pending notifications of another engine.
     pub(super) fn adopt_pending(&mut self, pending: Sorted<Key, Pending>) {
         self.ledger.adopt(pending);
     }
@@ -161,14 +163,14 @@ impl NotificationLog {
         self.ledger.pending().iter()
     }
 
-    /// Returns the alerts that are owed under a key, ascending.
-    pub(super) fn owed(&self, key: &Key) -> &[u64] {
-        self.pending(key).map_or(&[], |pending| &pending.owed)
+    /// Returns the alerts that are pending under a key, ascending.
+    pub(super) fn pending_alerts(&self, key: &Key) -> &[u64] {
+        self.pending(key).map_or(&[], |pending| &pending.alerts)
     }
 
     /// Returns whether the receiver may consider an alert firing.
     pub(super) fn may_be_firing(&self, key: &Key, hash: u64) -> bool {
-        self.get(key).is_some_and(|it| it.awaits(hash))
+        self.get(key).is_some_and(|entry| entry.awaits(hash))
     }
 
     #[inline]
@@ -178,9 +180,11 @@ impl NotificationLog {
 
     /// Takes the next change. Publishing it writes the latest state, which covers its repetitions.
     pub(super) fn poll(&mut self) -> Option<(Key, Change)> {
-        let change = self.changes.pop_front()?;
-        while self.changes.pop_front_if(|it| it.1 == change.1 && it.0 == change.0).is_some() {}
-        Some(change)
+        let (key, change) = self.changes.pop_front()?;
+        let is_repetition =
+            |(next_key, next): &mut (Key, Change)| *next == change && *next_key == key;
+        while self.changes.pop_front_if(is_repetition).is_some() {}
+        Some((key, change))
     }
 
     /// Returns the record that is stored for a key.
@@ -212,14 +216,19 @@ impl NotificationLog {
         has_peers: bool,
     ) {
         let key = &plan.log_key;
-        let sent = self.pending(key).map(|it| it.sent.clone()).filter(|it| !it.is_empty());
+        let sent =
+            self.pending(key).map(|pending| pending.sent.clone()).filter(|sent| !sent.is_empty());
         if sent.is_some() {
             self.apply(now, key, Cause::Failed);
         }
+        if !was_cut_off {
+            return;
+        }
         // A request that changed nothing when it began can still undo a peer's notification.
-        let is_overtaken =
-            |it: &Notified| plan.basis.entry.is_none_or(|at| !notified::is_same(at, it.timestamp));
-        if !was_cut_off || sent.is_none() && !self.get(key).is_some_and(is_overtaken) {
+        let is_overtaken = |entry: &Notified| {
+            plan.basis.entry.is_none_or(|at| !notified::is_same(at, entry.timestamp))
+        };
+        if sent.is_none() && !self.get(key).is_some_and(is_overtaken) {
             return;
         }
         let sent = sent.unwrap_or_default();
@@ -231,7 +240,7 @@ impl NotificationLog {
             }
             // A receiver that keeps hanging must not revise the entry at every flush.
             Some(entry)
-                if !is_overtaken(entry) && sent.iter().all(|it| entry.is_unconfirmed(*it)) => {}
+                if !is_overtaken(entry) && sent.iter().all(|hash| entry.is_unconfirmed(*hash)) => {}
             Some(entry) if Some(entry.timestamp) == plan.basis.entry => {
                 // A peer that still has the alerts firing need not repeat them for this.
                 let change =
@@ -240,13 +249,14 @@ impl NotificationLog {
             }
             Some(entry) => {
                 // A peer notified meanwhile. An alert stays confirmed if the peer sent the same
-                // state, or sent the other one after this node's last attempt began.
+                // state, or sent the other one after this member's last attempt began.
                 let is_later = entry.timestamp > plan.basis.wall;
                 let is_unconfirmed = |hash: &u64| {
-                    let (fires, resolved) =
-                        (has(&entry.firing, *hash), has(&entry.resolved, *hash));
+                    let fires = has(&entry.firing, *hash);
+                    let resolved = has(&entry.resolved, *hash);
                     let is_same = if has(&plan.hashes.firing, *hash) { fires } else { resolved };
-                    !(is_same || is_later && (fires || resolved))
+                    let is_superseded = is_later && (fires || resolved);
+                    !is_same && !is_superseded
                 };
                 let all = union(&plan.hashes.firing, &plan.hashes.resolved);
                 self.mark_unconfirmed(
@@ -273,13 +283,15 @@ impl NotificationLog {
         // far ahead stamped it. Otherwise that entry could not be replaced until then.
         let at = plan.as_of.max(old_at.map_or(Timestamp::ZERO, |at| at + ENTRY_STEP));
         let is_seen = old_at == plan.basis.entry;
-        let is_revised = old_at.zip(plan.basis.entry).is_some_and(|(a, b)| notified::is_same(a, b));
+        let is_revised = old_at
+            .zip(plan.basis.entry)
+            .is_some_and(|(stored, seen)| notified::is_same(stored, seen));
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
         let departed = self.departed.remove(key);
         let successor = Successor {
             plan,
             old,
-            owed: self.ledger.pending().get(key).map_or(&[], |it| &it.owed),
+            pending: self.ledger.pending().get(key).map_or(&[], |pending| &pending.alerts),
             departed: departed.as_ref(),
             at,
             has_peers,
@@ -302,13 +314,16 @@ impl NotificationLog {
             notes.lineage = notified::lineage(at, &known);
         }
         let resolved = plan.hashes.resolved.clone();
-        let mut unseen = old.filter(|_| !is_seen).cloned();
-        if let Some(revision) = unseen.as_mut().filter(|_| is_revised) {
+        // The entry that was written after the decision to send this notification, if any.
+        let mut unseen = if is_seen { None } else { old.cloned() };
+        if is_revised && let Some(revision) = &mut unseen {
             // It was renewed or marked, so only its unconfirmed alerts can be news.
-            (revision.firing, revision.resolved) = Default::default();
+            revision.firing = Default::default();
+            revision.resolved = Default::default();
             // Those that were pending have just been delivered.
-            let is_sent = |hash: u64| has(self.owed(key), hash) && has(&plan.hashes.firing, hash);
-            revision.notes_mut().unconfirmed.retain(|it| !is_sent(*it));
+            let is_sent =
+                |hash: u64| has(self.pending_alerts(key), hash) && has(&plan.hashes.firing, hash);
+            revision.notes_mut().unconfirmed.retain(|hash| !is_sent(*hash));
         }
         self.apply(now, key, Cause::Delivered(&plan.hashes.firing));
         self.changes.push_back((key.clone(), Change::Shared));
@@ -316,9 +331,11 @@ impl NotificationLog {
             // A peer's entry from after the decision is newer than this notification.
             Some(mut peer) if has_peers && !is_revised && peer.timestamp > plan.basis.wall => {
                 notes.kept.retain(|(hash, _)| has(&firing, *hash));
-                (peer.firing, peer.resolved) = (firing, resolved);
+                peer.firing = firing;
+                peer.resolved = resolved;
                 let theirs = peer.notes_mut();
-                (theirs.kept, theirs.carried) = (notes.kept, notes.carried);
+                theirs.kept = notes.kept;
+                theirs.carried = notes.carried;
                 Some(peer)
             }
             unseen => {
@@ -336,7 +353,7 @@ impl NotificationLog {
         let Some(entry) = self.entries.notified(&plan.log_key) else { return };
         let mut departed = self.departed.remove(&plan.log_key).unwrap_or_default();
         departed.retain(|hash, _| entry.fires(*hash));
-        for copy in plan.notification.alerts.iter().filter(|it| entry.fires(it.hash)) {
+        for copy in plan.notification.alerts.iter().filter(|copy| entry.fires(copy.hash)) {
             if let Some(End { seen_at, .. }) = End::of(&copy.alert, plan.as_of) {
                 departed.insert(
                     copy.hash,
@@ -350,7 +367,7 @@ impl NotificationLog {
     }
 
     pub(super) fn has_departed(&self, key: &Key, hash: u64) -> bool {
-        self.departed.get(key).is_some_and(|it| it.contains_key(&hash))
+        self.departed.get(key).is_some_and(|departed| departed.contains_key(&hash))
     }
 
     /// Closes the entries of a group that has ended without a last notification.
@@ -362,8 +379,9 @@ impl NotificationLog {
             let Some((departed, entry)) = self.departed.remove(&key).zip(self.get(&key)) else {
                 continue;
             };
-            let has_ended =
-                |hash: &u64| departed.get(hash).map(|it| it.seen_at) >= entry.last_fired(*hash);
+            let has_ended = |hash: &u64| {
+                departed.get(hash).map(|departure| departure.seen_at) >= entry.last_fired(*hash)
+            };
             let ended: Vec<u64> = entry.firing.iter().copied().filter(has_ended).collect();
             self.mark_unconfirmed(now, &key, &ended);
         }
@@ -377,6 +395,11 @@ impl NotificationLog {
         key: &Key,
         theirs: Notified,
     ) -> (bool, Option<Notified>) {
+        let is_overlooked = |ours: &Notified| {
+            reconcile::ignores(&theirs, ours)
+                || reconcile::lacks_recent_alert(&theirs, ours)
+                || reconcile::misses_conflict(&theirs, ours)
+        };
         let mut overlooked = None;
         match self.get(key) {
             // An expired entry is not gossiped, and an older one does not replace it: renew it.
@@ -385,14 +408,9 @@ impl NotificationLog {
             {
                 self.renew(now, key, ours.clone(), theirs.expires_at);
             }
-            // The peer has not overlooked this one, but has removed it.
+            // Our entry had expired when the peer wrote its own: it was removed, not overlooked.
             Some(ours) if ours.expires_at <= theirs.timestamp && ours.open().next().is_none() => {}
-            Some(ours)
-                if ours.timestamp <= theirs.timestamp
-                    && (reconcile::ignores(&theirs, ours)
-                        || reconcile::lacks_recent_alert(&theirs, ours)
-                        || reconcile::misses_conflict(&theirs, ours)) =>
-            {
+            Some(ours) if ours.timestamp <= theirs.timestamp && is_overlooked(ours) => {
                 overlooked = Some(ours.clone());
             }
             // Written at the same instant after the same entries, but not the same entry.
@@ -408,7 +426,7 @@ impl NotificationLog {
     /// does not name, so that their resolutions are still sent.
     pub(super) fn keep_omitted(&mut self, now: Timestamp, key: &Key, old: &Notified) {
         let Some(new) = self.get(key) else { return };
-        let omitted = old.open().filter(|it| !new.is_open(*it) && !has(&new.resolved, *it));
+        let omitted = old.open().filter(|hash| !new.is_open(*hash) && !has(&new.resolved, *hash));
         self.mark_unconfirmed(now, key, &Vec::from_iter(omitted));
     }
 
@@ -423,13 +441,14 @@ impl NotificationLog {
     ) {
         // An entry lives for two repeat intervals, and a repeat corrects what arrives even later.
         let lasts = flush_time.min(other.expires_at.since(other.timestamp));
-        if let Some(both) = self.get(key).and_then(|it| reconcile::reconciled(it, other, lasts)) {
+        if let Some(both) = self.get(key).and_then(|ours| reconcile::reconciled(ours, other, lasts))
+        {
             self.put(now, key, both, Change::Shared);
         }
     }
 
-    /// Writes an entry if it wins, and returns whether it did. Its firing alerts are not owed any
-    /// more.
+    /// Writes an entry if it wins, and returns whether it did. Its firing alerts are no longer
+    /// pending.
     pub(super) fn put(
         &mut self,
         now: Timestamp,
@@ -438,16 +457,18 @@ impl NotificationLog {
         change: Change,
     ) -> bool {
         let mut firing = entry.firing.clone();
-        if let Some(old) = self.pending(key).and_then(|_| self.get(key)) {
-            // A step stays owed if the entry only carries its alert over from the last one.
+        if self.pending(key).is_some()
+            && let Some(old) = self.get(key)
+        {
+            // A step stays pending if the entry only carries its alert over from the last one.
             let is_carried = |hash: u64| {
                 old.fires(hash)
                     && old
                         .last_fired(hash)
                         .zip(entry.last_fired(hash))
-                        .is_some_and(|(a, b)| notified::is_same(a, b))
+                        .is_some_and(|(before, after)| notified::is_same(before, after))
             };
-            firing = firing.iter().copied().filter(|it| !is_carried(*it)).collect();
+            firing = firing.iter().copied().filter(|hash| !is_carried(*hash)).collect();
         }
         if entry.expires_at < now || !self.entries.put(key.clone(), entry) {
             return false;
@@ -462,7 +483,7 @@ impl NotificationLog {
     pub(super) fn keep_alive(&mut self, now: Timestamp, plan: &Plan) {
         let life = self.life(plan);
         let expires_soon =
-            |it: &&Notified| it.expires_at <= now + life / 2 && it.open().next().is_some();
+            |entry: &&Notified| entry.expires_at <= now + life / 2 && entry.open().next().is_some();
         if let Some(entry) = self.get(&plan.log_key).filter(expires_soon) {
             self.renew(now, &plan.log_key, entry.clone(), now + life);
         }
@@ -471,19 +492,22 @@ impl NotificationLog {
     /// Records the last posts of alerts that fire without repeats, so that peers which lack them
     /// keep carrying them.
     pub(super) fn keep_carried(&mut self, now: Timestamp, plan: &Plan, quiet: &[u64]) {
-        let Some(old) = self.get(&plan.log_key).filter(|it| !it.notes().kept.is_empty()) else {
+        let Some(old) = self.get(&plan.log_key).filter(|old| !old.notes().kept.is_empty()) else {
             return;
         };
         let mut changed = None;
-        let alerts = plan.notification.alerts.iter().filter(|it| !it.resolved);
-        for copy in alerts.filter(|it| has(quiet, it.hash) && old.fires(it.hash)) {
+        let alerts = plan.notification.alerts.iter().filter(|copy| !copy.resolved);
+        for copy in alerts.filter(|copy| has(quiet, copy.hash) && old.fires(copy.hash)) {
             let kept = &old.notes().kept;
-            if let Ok(index) = kept.binary_search_by_key(&copy.hash, |it| it.0)
-                && kept[index].1 + plan.repeat_interval < copy.alert.updated_at
-                && !firing::started_after(&copy.alert, kept[index].1)
+            let Ok(index) = kept.binary_search_by_key(&copy.hash, |(hash, _)| *hash) else {
+                continue;
+            };
+            let (_, fired_at) = kept[index];
+            if fired_at + plan.repeat_interval < copy.alert.updated_at
+                && !firing::started_after(&copy.alert, fired_at)
             {
                 let entry = changed.get_or_insert_with(|| old.clone());
-                entry.notes_mut().kept[index].1 = copy.alert.updated_at;
+                entry.notes_mut().kept[index] = (copy.hash, copy.alert.updated_at);
             }
         }
         if let Some(entry) = changed {
@@ -492,7 +516,8 @@ impl NotificationLog {
     }
 
     fn renew(&mut self, now: Timestamp, key: &Key, mut entry: Notified, expires_at: Timestamp) {
-        (entry.timestamp, entry.expires_at) = (next(entry.timestamp), expires_at);
+        entry.timestamp = next(entry.timestamp);
+        entry.expires_at = expires_at;
         self.put(now, key, entry, Change::Shared);
     }
 
@@ -503,20 +528,21 @@ impl NotificationLog {
 
     /// Marks alerts as unconfirmed.
     pub(super) fn mark_unconfirmed(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
-        self.mark(now, key, hashes, Doubt::Delivery);
+        self.mark(now, key, hashes, Uncertainty::Delivery);
     }
 
-    fn mark(&mut self, now: Timestamp, key: &Key, hashes: &[u64], doubt: Doubt) {
+    fn mark(&mut self, now: Timestamp, key: &Key, hashes: &[u64], uncertainty: Uncertainty) {
         if hashes.is_empty() {
             return;
         }
         let nothing = Notified::empty(now, now + self.retention);
         let entry = self.get(key).unwrap_or(&nothing);
         let mut marked = entry.with_unconfirmed(next(entry.timestamp), hashes);
-        let (hashes, carried) = (sorted(hashes.to_vec()), &mut marked.notes_mut().carried);
-        carried.retain(|it| !has(&hashes, it.0));
-        if doubt == Doubt::Firing {
-            carried.extend(hashes.iter().map(|it| (*it, entry.sent_at(*it))));
+        let hashes = sorted(hashes.to_vec());
+        let carried = &mut marked.notes_mut().carried;
+        carried.retain(|(hash, _)| !has(&hashes, *hash));
+        if uncertainty == Uncertainty::Firing {
+            carried.extend(hashes.iter().map(|hash| (*hash, entry.sent_at(*hash))));
             carried.sort_unstable();
         }
         if marked.expires_at < now {
@@ -527,7 +553,7 @@ impl NotificationLog {
 
     /// Marks those of some alerts as unconfirmed that an entry has as firing.
     pub(super) fn reopen(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
-        let fires = |hash: &u64| self.get(key).is_some_and(|it| it.fires(*hash));
+        let fires = |hash: &u64| self.get(key).is_some_and(|entry| entry.fires(*hash));
         self.mark_unconfirmed(now, key, &Vec::from_iter(hashes.iter().copied().filter(fires)));
     }
 
@@ -541,14 +567,22 @@ impl NotificationLog {
         is_member: impl Fn(u64) -> bool,
     ) {
         let Some(old) = self.get(key) else { return };
-        let (mut entry, mut notes) = (old.clone(), old.notes().clone());
-        let mut room = 0..UNCONFIRMED_DEPARTED_MAX;
+        let mut entry = old.clone();
+        let mut notes = old.notes().clone();
         entry.firing = without(&old.firing, hashes);
-        notes
-            .unconfirmed
-            .retain(|it| !has(hashes, *it) && (is_member(*it) || room.next().is_some()));
+        let mut departed_count = 0;
+        notes.unconfirmed.retain(|&hash| {
+            if has(hashes, hash) {
+                return false;
+            }
+            if is_member(hash) {
+                return true;
+            }
+            departed_count += 1;
+            departed_count <= UNCONFIRMED_DEPARTED_MAX
+        });
         notes.kept.retain(|(hash, _)| entry.fires(*hash) || has(&notes.unconfirmed, *hash));
-        notes.deferred.retain_mut(|it| it.retain(|hash| !has(hashes, hash)));
+        notes.deferred.retain_mut(|deferred| deferred.retain(|hash| !has(hashes, hash)));
         entry.set_notes(notes);
         if entry != *old {
             self.renew(now, key, entry, old.expires_at.max(now));
@@ -569,10 +603,10 @@ impl NotificationLog {
         let newest = Cell::new(self.swept_until);
         let next = self.entries.retain_some(after, count, |key, entry| {
             let is_open = || entry.open().next().is_some() || !entry.notes().deferred.is_empty();
-            let stays = entry.expires_at > now
-                || is_open()
-                    && has_group(&key.group_key)
-                    && (entry.expires_at + self.retention > now || has_receiver(&key.receiver));
+            let may_be_notified =
+                || entry.expires_at + self.retention > now || has_receiver(&key.receiver);
+            let is_needed = || is_open() && has_group(&key.group_key) && may_be_notified();
+            let stays = entry.expires_at > now || is_needed();
             if !stays {
                 newest.set(newest.get().max(entry.timestamp));
             }
@@ -582,7 +616,7 @@ impl NotificationLog {
         if next.is_none() {
             self.absent.retain(|key, absent| {
                 let entry = self.entries.notified(key);
-                absent.retain(|hash, _| entry.is_some_and(|it| it.is_unconfirmed(*hash)));
+                absent.retain(|hash, _| entry.is_some_and(|entry| entry.is_unconfirmed(*hash)));
                 !absent.is_empty()
             });
             // A reload removes groups without closing them.
@@ -604,6 +638,8 @@ pub(super) fn integration_data(
     entry: Option<&Notified>,
     reason: nflog::Reason,
 ) -> BTreeMap<String, Value> {
-    let entry = entry.filter(|_| reason != nflog::Reason::FirstNotification);
-    entry.map(|it| it.data.clone()).unwrap_or_default()
+    match entry {
+        Some(entry) if reason != nflog::Reason::FirstNotification => entry.data.clone(),
+        _ => BTreeMap::new(),
+    }
 }

@@ -1,4 +1,4 @@
-//! Observations: the domain events that the node reports to its [observers](super::observers).
+//! Observations: the domain events that the engine reports to its [observers](super::observers).
 
 use alloc::{collections::BTreeSet, string::String, sync::Arc};
 
@@ -36,7 +36,7 @@ use crate::{
     time::{Now, Timestamp},
 };
 
-/// The read-only state of the node that observers can use.
+/// The read-only state of the engine that observers can use.
 pub(super) struct ObserverContext<'a> {
     pub(super) now: Now,
     pub(super) settings: &'a Settings,
@@ -93,13 +93,13 @@ pub(super) enum Observation<'a> {
     LookedUp {
         is_known: bool,
     },
-    /// The node decided whether to notify an integration.
+    /// The engine decided whether to notify an integration.
     Decided(DeliveryId, nflog::Decision),
     /// A due notification has to wait.
     Delayed(DeliveryId, Wait),
     /// A failed notification is no longer needed.
     Settled(&'a nflog::Key),
-    /// Owed alerts were abandoned.
+    /// Pending alerts were abandoned.
     Abandoned(&'a Abandoned),
     /// A receipt says that a message did not arrive.
     Undelivered(&'a Undelivered),
@@ -178,9 +178,9 @@ pub(super) enum Observation<'a> {
     LogSwept {
         removed: usize,
     },
-    /// The node started.
+    /// The engine started.
     Started,
-    /// The node is stopping. This is the last event that the recorder writes.
+    /// The engine is stopping. This is the last event that the recorder writes.
     Stopping,
     /// A result arrived for an unknown or cancelled request.
     Ignored {

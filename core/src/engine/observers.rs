@@ -98,7 +98,9 @@ impl Observers {
         fx: &mut Effects,
     ) {
         // The runtime traces its requests to clients only while tracing is on.
-        fx.extend(self.tracer.configure(config).map(Output::Trace));
+        if let Some(is_on) = self.tracer.configure(config) {
+            fx.push(Output::Trace(is_on));
+        }
         if let Some(recorder) = &mut self.recorder {
             recorder.configure(now, config, settings, fx);
         }
@@ -167,10 +169,14 @@ impl Observers {
 
     /// Abandons spans and events that a shutdown has `waited` for too long.
     pub(super) fn limit_drain(&mut self, waited: Duration, fx: &mut Effects) {
-        if waited >= SPAN_DRAIN {
-            fx.extend(self.tracer.give_up().map(Output::Cancel));
+        if waited >= SPAN_DRAIN
+            && let Some(export) = self.tracer.give_up()
+        {
+            fx.push(Output::Cancel(export));
         }
-        if let Some(recorder) = self.recorder.take_if(|_| waited >= EVENT_DRAIN) {
+        if waited >= EVENT_DRAIN
+            && let Some(recorder) = self.recorder.take()
+        {
             recorder.drop_events(fx);
         }
     }
@@ -235,7 +241,7 @@ impl Observers {
         error: &str,
         fx: &mut Effects,
     ) -> bool {
-        self.history.as_mut().is_some_and(|it| it.on_job_lost(now, id))
+        self.history.as_mut().is_some_and(|history| history.on_job_lost(now, id))
             || self.what_ifs.on_part_lost(now, id, error, fx)
     }
 }
@@ -318,34 +324,44 @@ impl Observers {
             }
         }
         let mut log = |event| fx.log(event);
-        change.into_iter().for_each(&mut log);
+        if let Some(change) = change {
+            log(change);
+        }
         match observation {
-            Observation::Finished(it) if matches!(it.end, End::Delivered(_)) && it.attempts > 0 => {
-                if it.plan.errand == DeliveryPurpose::StandIn
-                    && let Some(receiver) = cx.notifier.replaced_receiver(&it.plan.log_key)
+            Observation::Finished(finished)
+                if matches!(finished.end, End::Delivered(_)) && finished.attempts > 0 =>
+            {
+                if finished.plan.errand == DeliveryPurpose::StandIn
+                    && let Some(receiver) = cx.notifier.replaced_receiver(&finished.plan.log_key)
                 {
                     log(Event::ReceiverReplaced {
                         receiver: receiver.clone(),
-                        instead: it.plan.notification.receiver.clone(),
-                        alerts: it.plan.notification.alerts.len() as u64,
+                        instead: finished.plan.notification.receiver.clone(),
+                        alerts: finished.plan.notification.alerts.len() as u64,
                     });
                 }
                 return Some(Event::NotifySuccess {
-                    receiver: it.plan.notification.receiver.clone(),
-                    integration: integration_name(&it.plan.integration),
-                    group_key: it.plan.notification.group_key.clone(),
-                    alerts: it.plan.notification.alerts.len() as u64,
-                    attempts: it.attempts,
-                    duration: it.took,
+                    receiver: finished.plan.notification.receiver.clone(),
+                    integration: integration_name(&finished.plan.integration),
+                    group_key: finished.plan.notification.group_key.clone(),
+                    alerts: finished.plan.notification.alerts.len() as u64,
+                    attempts: finished.attempts,
+                    duration: finished.took,
                 });
             }
-            Observation::Finished(it) if matches!(it.end, End::Failed { .. }) => {
-                failures::log_delivery(cx, it, log)
+            Observation::Finished(finished) if matches!(finished.end, End::Failed { .. }) => {
+                failures::log_delivery(cx, finished, log)
             }
-            Observation::Undelivered(it) if !it.is_from_peer => failures::log_receipt(cx, it, log),
+            Observation::Undelivered(undelivered) if !undelivered.is_from_peer => {
+                failures::log_receipt(cx, undelivered, log)
+            }
             Observation::FlushEnded(_, flush_result) => log_flush_end(cx, flush_result, log),
             Observation::Configured(config) => log_config(cx, config, log),
-            observation => event(cx, observation).into_iter().for_each(&mut log),
+            observation => {
+                if let Some(event) = event(cx, observation) {
+                    log(event);
+                }
+            }
         }
         None
     }
@@ -355,7 +371,8 @@ impl Observers {
         let metrics = &mut self.metrics;
         match observation {
             Observation::Posted { firing, ended, errors } => {
-                let (count, invalid) = (firing + ended, errors.len() as u64);
+                let count = firing + ended;
+                let invalid = errors.len() as u64;
                 metrics.record_received_many(*firing, *ended);
                 metrics.record_subscriber_writes(count - invalid);
                 metrics.record_processed_many(count - invalid);
@@ -379,7 +396,8 @@ impl Observers {
             Observation::LookedUp { is_known } => metrics.nflog.record_query(0.0, *is_known),
             Observation::Decided(id, nflog::Decision::Notify(_)) => {
                 if let Some(plan) = cx.deliveries.plan(*id) {
-                    let (name, receiver) = (plan.integration.name, &plan.notification.receiver);
+                    let name = plan.integration.name;
+                    let receiver = &plan.notification.receiver;
                     metrics.notifications.record_notification(name, receiver);
                 }
             }
@@ -390,27 +408,36 @@ impl Observers {
                     alerts.len() as u64,
                 );
             }
-            Observation::Undelivered(it) if !it.is_from_peer => {
-                let name = integration_id_of(&it.key).name;
-                metrics.notifications.record_failed(name, &it.key.receiver, FailureReason::Other);
+            Observation::Undelivered(undelivered) if !undelivered.is_from_peer => {
+                let name = integration_id_of(&undelivered.key).name;
+                metrics.notifications.record_failed(
+                    name,
+                    &undelivered.key.receiver,
+                    FailureReason::Other,
+                );
             }
-            Observation::TemplatesFailed(it) => {
-                metrics.notifications.record_replaced(it.integration.name, &it.receiver);
+            Observation::TemplatesFailed(report) => {
+                metrics.notifications.record_replaced(report.integration.name, &report.receiver);
             }
-            Observation::ServiceWarned(it) => {
-                let count = it.texts.len() as u64;
-                metrics.notifications.record_remarks(it.integration.name, &it.receiver, count);
+            Observation::ServiceWarned(warnings) => {
+                let count = warnings.texts.len() as u64;
+                metrics.notifications.record_remarks(
+                    warnings.integration.name,
+                    &warnings.receiver,
+                    count,
+                );
             }
-            Observation::Attempted(it) => metrics.notifications.record_attempt(
-                it.integration.name,
-                &it.receiver,
-                it.took.as_secs_f64(),
-                !it.failed,
+            Observation::Attempted(attempt) => metrics.notifications.record_attempt(
+                attempt.integration.name,
+                &attempt.receiver,
+                attempt.took.as_secs_f64(),
+                !attempt.failed,
             ),
             Observation::Finished(Finished {
                 plan, end: End::Failed { cause, error, .. }, ..
             }) => {
-                let (name, receiver) = (plan.integration.name, &plan.notification.receiver);
+                let name = plan.integration.name;
+                let receiver = &plan.notification.receiver;
                 metrics.notifications.record_failed_as(
                     name,
                     receiver,
@@ -429,7 +456,10 @@ impl Observers {
                 );
                 metrics.retain_receivers(|name| config.receiver(name).is_some());
                 metrics.notifications.seed(used().flat_map(|receiver| {
-                    receiver.integrations.iter().map(|it| (it.name, &*receiver.name))
+                    receiver
+                        .integrations
+                        .iter()
+                        .map(|integration| (integration.name, &*receiver.name))
                 }));
             }
             Observation::ReloadFailed(_) => metrics.record_reload_failed(),
@@ -457,15 +487,15 @@ impl Observers {
     /// Adds a decision to the decision log.
     #[inline(always)]
     fn record_decision(&mut self, cx: &ObserverContext<'_>, observation: &Observation<'_>) {
-        let (group_key, receiver, decision) = match observation {
+        let (group_key, receiver, kind) = match observation {
             Observation::Flushed { group_key, receiver, alerts, left } => {
-                let what = DecisionKind::Flushed { alerts: *alerts as u32, left: *left as u32 };
-                (*group_key, *receiver, what)
+                let kind = DecisionKind::Flushed { alerts: *alerts as u32, left: *left as u32 };
+                (*group_key, *receiver, kind)
             }
             Observation::Decided(id, decision) => {
                 let Some(plan) = cx.deliveries.plan(*id) else { return };
                 let integration = integration_id(&plan.integration);
-                let what = match decision {
+                let kind = match decision {
                     nflog::Decision::Notify(reason) => {
                         DecisionKind::Told { integration, reason: reason.as_str() }
                     }
@@ -473,43 +503,49 @@ impl Observers {
                         DecisionKind::Skipped { integration, reason: *reason }
                     }
                 };
-                (&plan.notification.group_key, &plan.notification.receiver, what)
+                (&plan.notification.group_key, &plan.notification.receiver, kind)
             }
             Observation::Delayed(id, wait) => {
                 let Some(plan) = cx.deliveries.plan(*id) else { return };
-                let what = DecisionKind::Retried {
+                let kind = DecisionKind::Retried {
                     integration: integration_id(&plan.integration),
                     error: wait.as_str().into(),
                 };
-                (&plan.notification.group_key, &plan.notification.receiver, what)
+                (&plan.notification.group_key, &plan.notification.receiver, kind)
             }
-            Observation::Undelivered(it) => {
-                let (integration, error) = (integration_id_of(&it.key), it.error.clone());
-                let what = DecisionKind::Failed { integration, error };
-                for group_key in it.group_keys.iter().filter(|key| **key != it.key.group_key) {
-                    let (group_key, receiver) = (group_key.clone(), it.key.receiver.clone());
+            Observation::Undelivered(undelivered) => {
+                let integration = integration_id_of(&undelivered.key);
+                let error = undelivered.error.clone();
+                let kind = DecisionKind::Failed { integration, error };
+                for group_key in
+                    undelivered.group_keys.iter().filter(|key| **key != undelivered.key.group_key)
+                {
+                    let group_key = group_key.clone();
+                    let receiver = undelivered.key.receiver.clone();
                     let record =
-                        Record { at: cx.now.wall, group_key, receiver, what: what.clone() };
+                        Record { at: cx.now.wall, group_key, receiver, what: kind.clone() };
                     self.decisions.push(record, None);
                 }
-                (&it.key.group_key, &it.key.receiver, what)
+                (&undelivered.key.group_key, &undelivered.key.receiver, kind)
             }
-            Observation::Abandoned(it) => {
-                let what = DecisionKind::Failed {
-                    integration: integration_id_of(&it.key),
-                    error: it.error(),
+            Observation::Abandoned(abandoned) => {
+                let kind = DecisionKind::Failed {
+                    integration: integration_id_of(&abandoned.key),
+                    error: abandoned.error(),
                 };
-                (&it.key.group_key, &it.key.receiver, what)
+                (&abandoned.key.group_key, &abandoned.key.receiver, kind)
             }
-            Observation::Attempted(it) => {
-                let Some(error) = it.retried.clone() else { return };
-                let what =
-                    DecisionKind::Retried { integration: integration_id(&it.integration), error };
-                (&it.group_key, &it.receiver, what)
+            Observation::Attempted(attempt) => {
+                let Some(error) = attempt.retried.clone() else { return };
+                let kind = DecisionKind::Retried {
+                    integration: integration_id(&attempt.integration),
+                    error,
+                };
+                (&attempt.group_key, &attempt.receiver, kind)
             }
             Observation::Finished(finished) => {
                 let integration = integration_id(&finished.plan.integration);
-                let what = match &finished.end {
+                let kind = match &finished.end {
                     End::Delivered(_) => {
                         DecisionKind::Delivered { integration, attempts: finished.attempts }
                     }
@@ -519,11 +555,12 @@ impl Observers {
                     End::Skipped(_) => return,
                 };
                 let notification = &finished.plan.notification;
-                (&notification.group_key, &notification.receiver, what)
+                (&notification.group_key, &notification.receiver, kind)
             }
             _ => return,
         };
-        let (group_key, receiver) = (group_key.clone(), receiver.clone());
+        let group_key = group_key.clone();
+        let receiver = receiver.clone();
         let at = cx.now.wall;
         let note = match observation {
             Observation::Delayed(..) => Some(Note::Wait),
@@ -534,7 +571,7 @@ impl Observers {
             }
             _ => None,
         };
-        self.decisions.push(Record { at, group_key, receiver, what: decision }, note);
+        self.decisions.push(Record { at, group_key, receiver, what: kind }, note);
     }
 }
 
@@ -554,13 +591,13 @@ impl Observers {
                 self.health.wanted(&slot, &plan.notification.group_key, since);
                 None
             }
-            Observation::Attempted(it) => {
-                let slot = slot(&it.receiver, &it.integration);
+            Observation::Attempted(attempt) => {
+                let slot = slot(&attempt.receiver, &attempt.integration);
                 let now = cx.now.wall;
-                let change = match &it.error {
-                    Some(error) => self.health.failed(&slot, now, error, it.pause, false),
-                    None if it.failed => None,
-                    None => self.health.delivered(&slot, &it.group_key, now, it.waited),
+                let change = match &attempt.error {
+                    Some(error) => self.health.failed(&slot, now, error, attempt.pause, false),
+                    None if attempt.failed => None,
+                    None => self.health.delivered(&slot, &attempt.group_key, now, attempt.waited),
                 };
                 change.map(|change| health_changed(&slot, change))
             }
@@ -581,13 +618,16 @@ impl Observers {
                     change.map(|change| health_changed(&slot, change))
                 }
             },
-            Observation::Undelivered(it) => {
-                let (receiver, integration) = (it.key.receiver.clone(), integration_id_of(&it.key));
-                self.health.retract(&IntegrationKey { receiver, integration }, it.lost_at?);
+            Observation::Undelivered(undelivered) => {
+                let receiver = undelivered.key.receiver.clone();
+                let integration = integration_id_of(&undelivered.key);
+                self.health
+                    .retract(&IntegrationKey { receiver, integration }, undelivered.lost_at?);
                 None
             }
-            Observation::Checked(it) => {
-                self.health.checked(it, cx.now.wall).map(|change| health_changed(&it.0, change))
+            Observation::Checked(checked) => {
+                let (slot, ..) = checked;
+                self.health.checked(checked, cx.now.wall).map(|change| health_changed(slot, change))
             }
             Observation::Settled(key) => {
                 let slot = IntegrationKey {
@@ -600,7 +640,10 @@ impl Observers {
             Observation::Configured(config) => {
                 let used = config.receivers.iter().filter(|receiver| receiver.used);
                 let slots = used.flat_map(|receiver| {
-                    receiver.integrations.iter().map(|it| slot(&receiver.name, it))
+                    receiver
+                        .integrations
+                        .iter()
+                        .map(|integration| slot(&receiver.name, integration))
                 });
                 let exists = |key: &str| cx.groups.has_key(key) || is_digest(key);
                 self.health.configure(slots, exists);
@@ -647,7 +690,7 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
             group_key,
             texts,
         }) => {
-            let texts = texts.iter().map(|it| format!("{}: {}", it.field, it.error).into());
+            let texts = texts.iter().map(|text| format!("{}: {}", text.field, text.error).into());
             Event::TemplatesFailed {
                 receiver: receiver.clone(),
                 integration: integration_name(integration),
@@ -663,7 +706,7 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
                 remarks: texts.iter().map(|text| text.as_str().into()).collect(),
             }
         }
-        Observation::NewError(it, cause) => failures::retry_warning(cx, it, *cause)?,
+        Observation::NewError(attempt, cause) => failures::retry_warning(cx, attempt, *cause)?,
         Observation::Delayed(id, wait) if cx.settings.log_level <= Level::Debug => {
             let plan = cx.deliveries.plan(*id)?;
             Event::NotifyDelayed {
@@ -680,7 +723,7 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
             alerts: alerts
                 .iter()
                 .take(LOGGED_ALERTS_MAX)
-                .map(|it| it.alert.labels.to_string().into())
+                .map(|abandoned| abandoned.alert.labels.to_string().into())
                 .collect(),
             num_alerts: alerts.len() as u64,
             reason: (*reason).into(),
@@ -704,17 +747,20 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
             Event::Escalated { group_key: key.group_key.clone(), receiver: key.receiver.clone() }
         }
         Observation::Audited(record) => record.event(),
-        Observation::ReplyAccepted(it) => Event::ReplyAccepted {
-            receiver: it.receiver.clone(),
-            id: it.id.clone(),
-            alerts: it.alerts.iter().map(|it| format!("{it}").into()).collect(),
+        Observation::ReplyAccepted(reply) => Event::ReplyAccepted {
+            receiver: reply.receiver.clone(),
+            id: reply.id.clone(),
+            alerts: reply.alerts.iter().map(|alert| format!("{alert}").into()).collect(),
         },
-        Observation::ReplyIgnored(it) => Event::ReplyIgnored {
-            receiver: it.receiver.clone(),
-            integration: it.integration.clone(),
-            author: it.author.clone(),
-            reason: it.reason.describe().1.into(),
-        },
+        Observation::ReplyIgnored(reply) => {
+            let (_, description) = reply.reason.describe();
+            Event::ReplyIgnored {
+                receiver: reply.receiver.clone(),
+                integration: reply.integration.clone(),
+                author: reply.author.clone(),
+                reason: description.into(),
+            }
+        }
         Observation::Cluster(event) => (*event).clone(),
         Observation::LogSwept { removed } => Event::MaintenanceDone {
             part: Part::Silences,
@@ -729,7 +775,8 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
 
 fn silence_changed(silence: &Silence, change: SilenceChange) -> Event {
     let matchers = silence.matcher_sets.iter().flatten();
-    let matchers = matchers.map(|it| format!("{}{}{}", it.name(), it.op().as_str(), it.value()));
+    let matchers = matchers
+        .map(|matcher| format!("{}{}{}", matcher.name(), matcher.op().as_str(), matcher.value()));
     Event::SilenceChanged {
         change,
         id: silence.id.0.clone(),
@@ -769,7 +816,7 @@ fn log_config(cx: &ObserverContext<'_>, config: &Config, mut log: impl FnMut(Eve
         None => Event::ConfigurationEmbedded {},
     });
     let is_open = cx.cluster.is_some() && cx.settings.cluster.tls_config.is_none();
-    for reason in config.access_rules().map(|it| it.warnings(is_open)).unwrap_or_default() {
+    for reason in config.access_rules().map(|rules| rules.warnings(is_open)).unwrap_or_default() {
         log(Event::AccessRulesUnsafe { reason });
     }
 }

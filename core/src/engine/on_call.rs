@@ -1,5 +1,5 @@
 //! On-call: [acknowledgements](acknowledge), [escalations](escalator) and [heartbeats]. All three
-//! keep their records in the [`OnCallStore`], which the node publishes after each call.
+//! keep their records in the [`OnCallStore`], which the engine publishes after each call.
 
 pub(super) mod acknowledge;
 pub(super) mod counts;
@@ -57,12 +57,34 @@ pub(super) fn is_in_use(records: &OnCallStore, config: &Config) -> bool {
     !records.acknowledgements().is_empty() || config.extensions().has_steps()
 }
 
+/// Returns whether a peer's end of an acknowledged firing would win the merge against a resolution
+/// that this member saw before it.
+fn would_replace_earlier_resolution(theirs: End, own: End) -> bool {
+    let are_unsent = own.status == Status::Unsent && theirs.status == Status::Unsent;
+    let resolved_earlier = own.cause == Cause::Resolved && own.seen_at + POST_SPREAD < theirs.at;
+    are_unsent && resolved_earlier && own.rank() < theirs.rank()
+}
+
+/// Returns whether the start of a count has moved, or is back because its end was revoked.
+fn has_start_moved(old: &Count, new: &Count) -> bool {
+    let has_new_start = new.since.is_some() && new.since != old.since;
+    has_new_start && (old.since.is_some() || old.end != new.end)
+}
+
+/// Returns whether an end of the firing has stopped a running count.
+fn has_ended(old: &Count, new: &Count) -> bool {
+    old.since.is_some() && new.since.is_none() && old.end != new.end
+}
+
 impl OnCall {
     /// Starts the timers after the state was restored.
     pub(super) fn start(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
-        let all = records.acknowledgements().iter();
-        let running = all.filter(|it| it.ends_at > state.downtime.period().start);
-        self.expiries.extend(running.map(|it| (it.ends_at, it.id.clone())));
+        let stopped_at = state.downtime.period().start;
+        for acknowledgement in records.acknowledgements().iter() {
+            if acknowledgement.ends_at > stopped_at {
+                self.expiries.insert((acknowledgement.ends_at, acknowledgement.id.clone()));
+            }
+        }
         self.escalator.recheck(state.now.instant, state.config);
         self.heartbeats.start(state, records);
     }
@@ -87,7 +109,8 @@ impl OnCall {
     /// Records whether this member has the state of its peers. Its overdue steps wait for that.
     #[inline]
     pub(super) fn set_synced(&mut self, now: Instant, is_synced: bool, config: &Config) {
-        if core::mem::replace(&mut self.awaits_sync, !is_synced) && is_synced {
+        let was_waiting = core::mem::replace(&mut self.awaits_sync, !is_synced);
+        if was_waiting && is_synced {
             self.escalator.recheck(now, config);
         }
     }
@@ -100,31 +123,38 @@ impl OnCall {
         id: &Id,
         record: Record,
     ) -> bool {
-        let (now, downtime) = (state.now, state.downtime.period());
+        let now = state.now;
+        let downtime = state.downtime.period();
         match (id, &record.content) {
             (Id::Heartbeat(..), _) => {
                 let wins = record.expires_at >= now.wall
-                    && records.get(id).is_none_or(|it| record.wins_over(it));
+                    && records.get(id).is_none_or(|stored| record.wins_over(stored));
                 self.heartbeats.on_peer_record(now, id, &record, wins);
             }
-            // The peer may not have known an acknowledgement from just before the downtime.
+            // A peer has seen the firing end while this member was down. It may not have known an
+            // acknowledgement or a message from just before the downtime, so those end here.
             (Id::Count(hash, _), Content::Count(count)) => {
-                if let Some(end) = count.end.filter(|it| it.holds() && downtime.contains(&it.at)) {
-                    let (later, evidence) = (downtime.start..Timestamp::MAX, Evidence::Ended(end));
+                if let Some(end) = count.end
+                    && end.holds()
+                    && downtime.contains(&end.at)
+                {
+                    let later = downtime.start..Timestamp::MAX;
+                    let evidence = Evidence::Ended(end);
                     records.update_acknowledgements(now.wall, *hash, evidence, &later);
-                    records.update_messages(now.wall, *hash, evidence, |_, _, it| {
-                        it.as_of < downtime.start
+                    records.update_messages(now.wall, *hash, evidence, |_, _, message| {
+                        message.as_of < downtime.start
                     });
                 }
             }
-            // The peer has missed the first end. The start of a firing between the two would revoke
-            // the second, and bring the acknowledgement back.
-            (Id::AcknowledgedFiring(hash, of), Content::AcknowledgedFiring(theirs)) => {
-                if let Some(own) = records.acknowledgements().end_by_id(of, *hash)
-                    && (own.status, theirs.status) == (Status::Unsent, Status::Unsent)
-                    && own.cause == Cause::Resolved
-                    && own.seen_at + POST_SPREAD < theirs.at
-                    && own.rank() < theirs.rank()
+            // An acknowledged alert has ended twice, and the peer has seen only the second end. The
+            // start of the firing between the two would revoke that end and bring the
+            // acknowledgement back. So the first end is written again, and now outranks the peer's.
+            (
+                Id::AcknowledgedFiring(hash, acknowledgement),
+                Content::AcknowledgedFiring(theirs),
+            ) => {
+                if let Some(own) = records.acknowledgements().end_by_id(acknowledgement, *hash)
+                    && would_replace_earlier_resolution(*theirs, own)
                 {
                     let end =
                         Content::AcknowledgedFiring(End { seen_at: next(theirs.seen_at), ..own });
@@ -151,8 +181,9 @@ impl OnCall {
                 if let Some(Content::Acknowledgement(old)) = old {
                     self.expiries.remove(&(old.ends_at, old.id.clone()));
                 } else {
-                    self.expiries
-                        .extend((now.wall < new.ends_at).then(|| (new.ends_at, new.id.clone())));
+                    if now.wall < new.ends_at {
+                        self.expiries.insert((new.ends_at, new.id.clone()));
+                    }
                     self.acknowledged.extend(&*new.alerts);
                 }
                 if config.extensions().has_steps() {
@@ -160,18 +191,15 @@ impl OnCall {
                 }
             }
             (_, _, Content::ManualEscalation(new)) => {
-                let hashes = Vec::from_iter(new.moves.iter().map(|it| it.0));
+                let hashes = Vec::from_iter(new.moves.iter().map(|(hash, _)| *hash));
                 self.escalator.recheck_alerts(now.instant, &hashes);
             }
             (_, _, Content::Override(_)) => self.escalator.recheck(now.instant, config),
             (Id::AcknowledgedFiring(hash, _), ..) => {
                 self.escalator.recheck_soon(now.instant, *hash)
             }
-            // The start has moved, or is back after its end was revoked.
             (Id::Count(hash, _), Some(Content::Count(old)), Content::Count(new))
-                if new.since.is_some()
-                    && new.since != old.since
-                    && (old.since.is_some() || old.end != new.end) =>
+                if has_start_moved(old, new) =>
             {
                 self.escalator.recheck_soon(now.instant, *hash);
             }
@@ -185,13 +213,12 @@ impl OnCall {
         }
     }
 
-    /// Checks an alert whose count has ended. If a peer has found that, it may fire again by now.
+    /// Checks an alert whose count has ended. If the end comes from a peer, the alert may already
+    /// be firing again here.
     pub(super) fn on_changed_in_cluster(&mut self, now: Now, changed: &Changed, new: &Content) {
         if let (Id::Count(hash, _), Some(Content::Count(old)), Content::Count(new)) =
             (&changed.id, &changed.old, new)
-            && old.since.is_some()
-            && new.since.is_none()
-            && old.end != new.end
+            && has_ended(old, new)
         {
             self.escalator.recheck_soon(now.instant, *hash);
         }
@@ -209,8 +236,12 @@ impl OnCall {
         now: Timestamp,
         records: &OnCallStore,
     ) -> Option<Arc<Acknowledgement>> {
-        self.expiries.first().filter(|(at, _)| *at <= now)?;
-        records.acknowledgements().get(&self.expiries.pop_first()?.1).cloned()
+        let (ends_at, _) = self.expiries.first()?;
+        if *ends_at > now {
+            return None;
+        }
+        let (_, id) = self.expiries.pop_first()?;
+        records.acknowledgements().get(&id).cloned()
     }
 }
 
@@ -223,38 +254,40 @@ impl OnCall {
         &mut self,
         cx: &mut Context<'_>,
         config: &'c Config,
-        flush: (GroupId, &Flush<'_>),
+        (group, flush): (GroupId, &Flush<'_>),
         resolved: &[(AlertId, Timestamp)],
     ) -> Vec<Selection<'c>> {
         if !cx.records.is_empty() {
             let state = &cx.state;
-            // A time interval keeps these in their group, but they have ended all the same.
-            let kept = flush.1.closing.iter().filter(|_| flush.1.alerts.is_empty());
-            for id in resolved.iter().map(|it| &it.0).chain(kept) {
+            // A time interval that mutes the whole flush keeps the closing alerts in their group,
+            // but their firings have ended all the same.
+            let kept: &[AlertId] = if flush.alerts.is_empty() { &flush.closing } else { &[] };
+            for id in resolved.iter().map(|(id, _)| id).chain(kept) {
                 evidence::on_resolved(cx.records, state.now.wall, state.alert(*id), state.downtime);
             }
         }
-        if !config.extensions().escalates(&flush.1.route.receiver) {
+        if !config.extensions().escalates(&flush.route.receiver) {
             return Vec::new();
         }
-        self.escalator.evaluate(cx, config, flush, Occasion::Flush)
+        self.escalator.evaluate(cx, config, group, flush, Occasion::Flush)
     }
 
-    /// Checks the steps of an alert that fires again: they have no timer if one found it resolved.
+    /// Checks the steps of an alert that fires again. If the last evaluation of its group found the
+    /// alert resolved, no timer is set for them.
     pub(super) fn on_refired(&mut self, state: &mut StateRef<'_>, id: AlertId) {
         self.escalator.check_groups(state, id);
     }
 
     /// Checks the steps of a new alert whose count is running, as it is after a lost disk.
     pub(super) fn on_new(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
-        if records.counts(state.alert(id).nflog_hash).any(|it| it.1.since.is_some()) {
+        if records.counts(state.alert(id).nflog_hash).any(|(_, count, _)| count.since.is_some()) {
             self.escalator.check_groups(state, id);
         }
     }
 
     /// Returns whether any group may have a step due.
     pub(super) fn has_due_steps(&self, now: Instant) -> bool {
-        self.escalator.deadline().is_some_and(|it| it.at <= now)
+        self.escalator.deadline().is_some_and(|deadline| deadline.at <= now)
     }
 
     /// Takes the next group that may have a step due.
@@ -267,9 +300,9 @@ impl OnCall {
         &mut self,
         cx: &mut Context<'_>,
         config: &'c Config,
-        preview: (GroupId, &Flush<'_>),
+        (group, preview): (GroupId, &Flush<'_>),
     ) -> Vec<Selection<'c>> {
-        self.escalator.evaluate(cx, config, preview, Occasion::Timer)
+        self.escalator.evaluate(cx, config, group, preview, Occasion::Timer)
     }
 
     /// Restarts the escalations of an alert that these silences muted until they `ended`.
@@ -281,7 +314,9 @@ impl OnCall {
         ended: impl Iterator<Item = &'a Silence>,
     ) {
         // A silence that was expired before its start has muted nothing.
-        let ends = ended.filter(|it| it.starts_at < it.ends_at).map(|it| it.ends_at);
+        let ends = ended
+            .filter(|silence| silence.starts_at < silence.ends_at)
+            .map(|silence| silence.ends_at);
         if let Some(at) = ends.max() {
             self.escalator.on_unmuted(state, records, id, at);
         }
@@ -312,7 +347,7 @@ impl OnCall {
     ) -> AlertBatch {
         let mut posts = AlertBatch::new();
         for &index in beats {
-            self.heartbeats.on_beat(state, records, (index, source), &mut posts);
+            self.heartbeats.on_beat(state, records, index, source, &mut posts);
         }
         posts
     }
@@ -326,7 +361,8 @@ impl OnCall {
         is_settled: bool,
         count: usize,
     ) -> Option<AlertBatch> {
-        let is_due = self.heartbeats.deadline().is_some_and(|it| it.at <= state.now.instant);
+        let is_due =
+            self.heartbeats.deadline().is_some_and(|deadline| deadline.at <= state.now.instant);
         is_due.then(|| self.heartbeats.due(state, records, is_settled, count))
     }
 

@@ -1,6 +1,6 @@
 //! The phases of an engine, and the order of its timers in each.
 
-/// What the engine is doing.
+/// The engine's mode of operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     Running,
@@ -31,7 +31,7 @@ pub(super) enum TimerStage {
     Admission,
 }
 
-/// What the drain loop passes on.
+/// The queues that the drain loop empties.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Scope {
     /// The events of the cluster, and the changes of the log and of the on-call records.

@@ -186,9 +186,9 @@ fn mute(
     reason: Suppressed,
     mut is_muted: impl FnMut(AlertId) -> bool,
 ) -> Decision {
-    let is_open = |id: &AlertId| flush.closing.binary_search(id).is_err();
-    let open = flush.alerts.iter().copied().filter(is_open);
-    let muted: Vec<AlertId> = open.filter(|&id| is_muted(id)).collect();
+    let can_be_muted = |id: &AlertId| flush.closing.binary_search(id).is_err();
+    let candidates = flush.alerts.iter().copied().filter(can_be_muted);
+    let muted: Vec<AlertId> = candidates.filter(|&id| is_muted(id)).collect();
     if muted.is_empty() { Decision::Pass } else { Decision::Mute(reason, muted) }
 }
 

@@ -28,7 +28,7 @@ use self::{
     json::{Format, Json},
     line::{Kind, Line},
     queue::Queue,
-    sink::File,
+    sink::{File, Write},
     webhook::{Context, State, Webhook},
 };
 use super::{Output, effects::Effects, observation::ObserverContext};
@@ -54,7 +54,7 @@ const WRITE_BYTES_MAX: usize = 4 << 20;
 /// How long pending events may drain at shutdown, or after a reload has removed their output.
 pub const EVENT_DRAIN: Duration = Duration::from_secs(30);
 
-/// The recorder of a node.
+/// The recorder of an engine.
 #[derive(Debug)]
 pub(super) struct Recorder {
     instance: Arc<str>,
@@ -64,16 +64,31 @@ pub(super) struct Recorder {
     fragments: Fragments,
     files: Vec<File>,
     webhooks: Vec<Webhook>,
-    /// Webhooks that a reload removed and that still have events, each with its drain deadline.
-    leaving: Vec<(Instant, Webhook)>,
+    leaving: Vec<LeavingWebhook>,
     record_ids: Counter,
     nonces: Rng,
-    /// The UUID of each group in events, with the group's key because group ids are reused.
-    names: BTreeMap<GroupId, (Arc<str>, uuid::Uuid)>,
+    /// The UUID of each group in events.
+    names: BTreeMap<GroupId, GroupName>,
     /// The muted alerts of each flush in progress.
     muted: BTreeMap<FlushId, Arc<[NotificationAlert]>>,
     is_shutting_down: bool,
     counts: Counts,
+}
+
+/// A webhook that a reload has removed, and that still has events.
+#[derive(Debug)]
+struct LeavingWebhook {
+    /// When its remaining events are dropped.
+    drain_until: Instant,
+    webhook: Webhook,
+}
+
+/// The UUID that identifies a group in events.
+#[derive(Debug)]
+struct GroupName {
+    /// The group's key, because group IDs are reused.
+    key: Arc<str>,
+    uuid: uuid::Uuid,
 }
 
 impl Recorder {
@@ -102,10 +117,11 @@ impl Recorder {
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        let webhooks = self.webhooks.iter().chain(self.leaving.iter().map(|(_, it)| it));
+        let mut webhooks =
+            self.webhooks.iter().chain(self.leaving.iter().map(|leaving| &leaving.webhook));
         self.waiting.is_empty()
             && self.files.iter().all(|file| file.busy.is_none())
-            && webhooks.into_iter().all(Webhook::is_idle)
+            && webhooks.all(Webhook::is_idle)
     }
 
     /// Returns the labels of the outputs.
@@ -122,7 +138,10 @@ impl Recorder {
 
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let webhooks = self.webhooks.iter().map(Webhook::deadline);
-        let leaving = self.leaving.iter().map(|(at, it)| earliest(Some(*at), it.deadline()));
+        let leaving = self
+            .leaving
+            .iter()
+            .map(|leaving| earliest(Some(leaving.drain_until), leaving.webhook.deadline()));
         let at = webhooks.chain(leaving).fold(None, earliest)?;
         Some(Deadline { at, reason: time::Reason::Event })
     }
@@ -207,7 +226,8 @@ impl Recorder {
         self.format = if config.is_named() { Format::V2 } else { Format::V1 };
         let files = config.file_outputs.iter().map(|output| (&*output.name, Some(&*output.path)));
         let mut old = core::mem::take(&mut self.files);
-        for (name, path) in files.chain(config.stdout_outputs.iter().map(|it| (&*it.name, None))) {
+        let stdout = config.stdout_outputs.iter().map(|output| (&*output.name, None));
+        for (name, path) in files.chain(stdout) {
             let known = old.iter().position(|file| file.matches_config(name, path));
             let file = known.map(|index| old.swap_remove(index)).unwrap_or_else(|| {
                 let mut file = File::new(name, path);
@@ -226,11 +246,11 @@ impl Recorder {
             self.counts.record_output_drops(webhook.label(), 0);
             self.webhooks.push(webhook);
         }
-        let until = now.instant + EVENT_DRAIN;
-        self.leaving.extend(old.into_iter().map(|webhook| (until, webhook)));
+        let drain_until = now.instant + EVENT_DRAIN;
+        self.leaving.extend(old.into_iter().map(|webhook| LeavingWebhook { drain_until, webhook }));
         self.counts.retain_outputs(|label| {
-            self.files.iter().any(|it| it.label == *label)
-                || self.webhooks.iter().any(|it| it.label() == label)
+            self.files.iter().any(|file| file.label == *label)
+                || self.webhooks.iter().any(|webhook| webhook.label() == label)
         });
     }
 
@@ -240,12 +260,12 @@ impl Recorder {
         let is_shutting_down = self.is_shutting_down;
         self.with_webhooks(now, fx, |webhook, cx| webhook.work(cx, is_shutting_down));
 
-        for (until, webhook) in &mut self.leaving {
-            if *until <= now.instant {
-                webhook.give_up(fx.outputs());
+        for leaving in &mut self.leaving {
+            if leaving.drain_until <= now.instant {
+                leaving.webhook.give_up(fx.outputs());
             }
         }
-        self.leaving.retain(|(_, webhook)| !webhook.is_idle());
+        self.leaving.retain(|leaving| !leaving.webhook.is_idle());
     }
 
     fn with_webhooks(
@@ -257,9 +277,13 @@ impl Recorder {
         let mut events = Vec::new();
         let (ids, outputs) = fx.ids_and_outputs();
         let mut cx = Context { now, ids, nonces: &mut self.nonces, outputs, events: &mut events };
-        let leaving = self.leaving.iter_mut().map(|(_, webhook)| webhook);
-        self.webhooks.iter_mut().chain(leaving).for_each(|it| act(it, &mut cx));
-        events.into_iter().for_each(|event| fx.log(event));
+        let leaving = self.leaving.iter_mut().map(|leaving| &mut leaving.webhook);
+        for webhook in self.webhooks.iter_mut().chain(leaving) {
+            act(webhook, &mut cx);
+        }
+        for event in events {
+            fx.log(event);
+        }
     }
 
     /// Handles the result of a write.
@@ -269,10 +293,10 @@ impl Recorder {
         result: Result<(), String>,
         fx: &mut Effects,
     ) {
-        let is_target = |file: &&mut File| file.busy.as_ref().is_some_and(|(busy, _)| *busy == id);
+        let is_target = |file: &&mut File| file.busy.as_ref().is_some_and(|write| write.id == id);
         // A reload may have removed the output.
         let Some(file) = self.files.iter_mut().find(is_target) else { return };
-        let Some((_, lines)) = file.busy.take() else { return };
+        let Some(Write { lines, .. }) = file.busy.take() else { return };
         let counts = &mut self.counts;
         for line in &lines {
             let result = result.as_ref().map(|()| line.len() + 1).map_err(|_| ());
@@ -329,7 +353,9 @@ impl Recorder {
 
     /// Drops the remaining events when the shutdown's drain timeout has passed.
     pub(super) fn drop_events(mut self, fx: &mut Effects) {
-        self.webhooks.iter_mut().for_each(|it| it.give_up(fx.outputs()));
+        for webhook in &mut self.webhooks {
+            webhook.give_up(fx.outputs());
+        }
     }
 }
 

@@ -19,8 +19,8 @@ use alloc::{
 };
 
 pub use self::job::{Regroup, Regrouped};
-pub(super) use self::regroup::Progress;
 use self::regroup::Regrouping;
+pub(super) use self::regroup::{PostponedAlerts, Progress};
 use super::{Output, ReloadDryRun, Work, effects::Effects};
 use crate::{
     cli::{Capability, Settings},
@@ -47,7 +47,7 @@ pub(super) struct Reloader {
     next_reload: Option<Vec<CallId>>,
     /// Whether a client or a signal has asked for that reload.
     is_next_manual: bool,
-    /// The same for dry runs, which have a lower priority.
+    /// Requests for a dry run that have not started yet. Reloads go first.
     next_dry_run: Vec<CallId>,
     /// The calls that wait for the report of a dry run, by job. These jobs do not block reloads.
     dry_runs: BTreeMap<WorkId, Vec<CallId>>,
@@ -78,7 +78,8 @@ enum Phase {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trigger {
     Client(CallId),
-    /// An anonymous client that may only have seen the files change, and so accepts no held change.
+    /// An anonymous client, which may be a sidecar that only saw the files change. Like
+    /// `ChangedFiles`, it does not confirm a change that needs confirmation.
     Sidecar(CallId),
     Signal,
     ChangedFiles,
@@ -152,7 +153,8 @@ impl Reloader {
             return true;
         }
         self.callers = core::mem::take(&mut self.next_dry_run);
-        (self.is_dry_run, self.is_automatic) = (true, false);
+        self.is_dry_run = true;
+        self.is_automatic = false;
         !self.callers.is_empty()
     }
 
@@ -163,7 +165,7 @@ impl Reloader {
     }
 
     fn is_reading(&self, id: ReadId) -> bool {
-        matches!(self.phase, Phase::Reading(it) | Phase::ReadingExtensions(it, _) if it == id)
+        matches!(self.phase, Phase::Reading(read) | Phase::ReadingExtensions(read, _) if read == id)
     }
 
     pub(super) fn is_parsing(&self, id: WorkId) -> bool {
@@ -384,7 +386,8 @@ impl Reloader {
     pub(super) fn compare_shifts(
         &mut self,
         now: Timestamp,
-        [old, new]: [Roster<'_>; 2],
+        old: Roster<'_>,
+        new: Roster<'_>,
         fx: &mut Effects,
     ) {
         self.schedule_warnings = old.describe_changes(new, now);

@@ -37,7 +37,7 @@ pub(super) struct Replication {
     cluster: Option<Cluster>,
 }
 
-/// Something in the cluster that concerns other components.
+/// An event in the cluster that concerns other components.
 pub(super) enum Notice {
     /// A peer sent a few records.
     Records(Records, Source),
@@ -53,7 +53,8 @@ pub(super) enum Notice {
 
 impl Replication {
     pub(super) fn new(now: Now, settings: Option<cluster::Settings>, seed: Seed) -> Self {
-        Self { cluster: settings.map(|it| Cluster::new(now, it, Rng::new(seed, Stream::Cluster))) }
+        let create = |settings| Cluster::new(now, settings, Rng::new(seed, Stream::Cluster));
+        Self { cluster: settings.map(create) }
     }
 
     pub(super) const fn cluster(&self) -> Option<&Cluster> {
@@ -134,7 +135,7 @@ impl Replication {
     pub(super) fn broadcast_lease(&mut self, now: Instant, lease: &LeaseMessage) {
         let Some(cluster) = &mut self.cluster else { return };
         let bytes = postcard::to_allocvec(lease).expect("plain data encodes");
-        cluster.broadcast(now, LEASES, record_name(lease.key()).as_bytes(), bytes);
+        cluster.broadcast(now, LEASES, record_name(&lease.key).as_bytes(), bytes);
     }
 
     /// Relays a log entry that was new to this node.

@@ -17,8 +17,8 @@ use crate::{
     time::Now,
 };
 
-/// A snapshot of the state for a checkpoint. It shares memory with the running node. The groups'
-/// next flush times are computed during encoding.
+/// A snapshot of the state for a checkpoint. It shares memory with the running engine. The
+/// groups' next flush times are computed during encoding.
 #[derive(Debug)]
 pub struct Checkpoint {
     /// The state other than group timers and pending notifications.
@@ -39,13 +39,16 @@ impl Checkpoint {
         states.extend(&image.groups);
         states.extend(Downtime::own_ends(&image.alerts));
         states.extend(groups.iter().map(|(_, group)| state(now, group, &config.tree)));
-        let pending = pending.iter().map(|(key, it)| {
-            (key.clone(), codec::encode_stored(image.nflog.notified(key), Some(it), retention))
+        let pending = pending.iter().map(|(key, pending)| {
+            (key.clone(), codec::encode_stored(image.nflog.notified(key), Some(pending), retention))
         });
-        // An image takes entries that are not in its log only as intents.
         let mut encoded: Vec<_> = records.encode().chain(pending).collect();
-        encoded.sort_unstable_by(|a, b| a.0.cmp(&b.0));
-        let intents = encoded.into_iter().map(|(key, it)| (key, Intent::Doubted(it.into())));
+        encoded.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
+        // On-call records and pending notifications are stored in the format of log entries, but
+        // are not in `image.nflog`. So they go into `Image::intents`, whose entries are written in
+        // addition to the log's and replace those with the same key. `Intent::Doubted` is only the
+        // wrapper for an encoded entry here: it marks no alert as unconfirmed.
+        let intents = encoded.into_iter().map(|(key, entry)| (key, Intent::Doubted(entry.into())));
         Image { groups: states, intents: Sorted::from_ascending(intents), ..image }.encode()
     }
 }

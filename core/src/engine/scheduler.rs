@@ -1,4 +1,4 @@
-//! The scheduler: tells the node what to run next, which is a batch of an incremental [task] or a
+//! The scheduler: selects the engine's next work, which is a batch of an incremental [task] or a
 //! step of a [shutdown].
 
 pub(crate) mod shutdown;
@@ -35,8 +35,8 @@ impl Scheduler {
     /// Returns a deadline of `now` if work is left. A shutdown abandons the tasks.
     #[inline]
     pub(super) fn backlog_deadline(&self, now: Instant) -> Option<Deadline> {
-        (self.has_backlog || self.has_tasks() && !self.is_shutting_down())
-            .then_some(Deadline { at: now, reason: Reason::Backlog })
+        let has_work = self.has_backlog || (self.has_tasks() && !self.is_shutting_down());
+        has_work.then_some(Deadline { at: now, reason: Reason::Backlog })
     }
 
     /// Records whether due groups or deliveries are left for the next timeout.

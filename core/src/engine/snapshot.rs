@@ -28,17 +28,17 @@ impl Snapshot {
 
     /// Returns all alerts, including resolved ones that are still stored.
     pub fn alerts(&self) -> impl Iterator<Item = &Alert> {
-        self.0.alerts.iter().map(|(_, it)| -> &Alert { &it.alert })
+        self.0.alerts.iter().map(|(_, entry)| -> &Alert { &entry.alert })
     }
 
     /// Returns all silences, including expired ones.
     pub fn silences(&self) -> impl Iterator<Item = &Silence> {
-        self.0.silences.iter().map(|it| &**it)
+        self.0.silences.iter().map(|silence| &**silence)
     }
 
     /// Returns all acknowledgements, including ended ones.
     pub fn acknowledgements(&self) -> impl Iterator<Item = &Acknowledgement> {
-        self.0.acknowledgements().iter().map(|it| &**it)
+        self.0.acknowledgements().iter().map(|acknowledgement| &**acknowledgement)
     }
 
     /// Returns all overrides of schedules, including ended ones.

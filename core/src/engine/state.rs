@@ -1,4 +1,4 @@
-//! The configuration, alerts, groups and silences of a node, and muting over them.
+//! The configuration, alerts, groups and silences of an engine, and muting over them.
 
 pub(crate) mod downtime;
 mod expiries;
@@ -85,10 +85,15 @@ impl State {
     pub(super) fn continue_from(&mut self, view: &View, groups: Groups) {
         self.alerts = Store::from_snapshot(&view.alerts);
         self.groups = groups.filled(&view.groups, view.at.instant);
-        self.downtime.continue_warm_up(view.at, view.trail.outlook.warm_up_ends);
+        // `View` cannot gain a field, so its decision log also carries the end of the warm-up.
+        let decision_log = &view.trail;
+        let warm_up_ends = decision_log.outlook.warm_up_ends;
+        self.downtime.continue_warm_up(view.at, warm_up_ends);
         self.silences.set_table(view.silences.clone());
         self.inhibitor = Inhibitor::from_index(view.inhibitor.clone());
-        (view.routed..self.alerts.end()).for_each(|id| self.reroute_alert(AlertId(id)));
+        for id in view.routed..self.alerts.end() {
+            self.reroute_alert(AlertId(id));
+        }
     }
 
     pub(super) const fn config(&self) -> &Arc<Config> {
@@ -222,7 +227,7 @@ impl State {
     }
 }
 
-/// The node's state, borrowed for one call.
+/// The engine's state, borrowed for one call.
 pub(super) struct StateRef<'a> {
     pub(super) now: Now,
     pub(super) config: &'a Config,
@@ -242,7 +247,7 @@ impl StateRef<'_> {
     ) -> impl Iterator<Item = (&Group, Vec<&Entry>)> {
         self.groups.iter().filter_map(move |(_, group)| {
             let members = group.members.iter().map(|id| self.alert(*id));
-            let own = Vec::from_iter(members.filter(|it| has(hashes, it.nflog_hash)));
+            let own = Vec::from_iter(members.filter(|entry| has(hashes, entry.nflog_hash)));
             (!own.is_empty()).then_some((group, own))
         })
     }
@@ -258,7 +263,8 @@ impl StateRef<'_> {
         closing: Vec<AlertId>,
     ) -> Flush<'r> {
         let mut flush = Flush::new(route, tick, self.now.wall, alerts, closing);
-        let (inhibitor, silences) = (self.inhibitor.index(), self.silences.table());
+        let inhibitor = self.inhibitor.index();
+        let silences = self.silences.table();
         let sources = Sources {
             config: self.config,
             alerts: self.alerts,
@@ -275,10 +281,10 @@ impl StateRef<'_> {
     pub(super) fn store_marks(&mut self, flush: &Flush<'_>) {
         for &(id, mark) in &flush.marks {
             // An alert that was muted for as long as it is known to have fired keeps that mark.
-            let stays = |it: &Entry| {
-                it.mark == Mark::Suppressed
-                    && (it.alert.is_resolved(self.now.wall)
-                        || matches!(self.hold(it), Some(Hold::Muted | Hold::Stale)))
+            let stays = |entry: &Entry| {
+                entry.mark == Mark::Suppressed
+                    && (entry.alert.is_resolved(self.now.wall)
+                        || matches!(self.hold(entry), Some(Hold::Muted | Hold::Stale)))
             };
             // Writing only what changed keeps readers' snapshots shared.
             if self.alerts.get(id).is_some_and(|entry| entry.mark != mark && !stays(entry)) {
@@ -297,8 +303,8 @@ impl StateRef<'_> {
             let Entry { restored, routes, .. } = self.alert(id);
             if restored.is_unconfirmed
                 && restored.at_stop == AtStop::Undelivered
-                && routes.iter().all(|it| {
-                    !self.config.muted_by(self.config.tree.route(*it), flush.tick).is_empty()
+                && routes.iter().all(|route| {
+                    !self.config.muted_by(self.config.tree.route(*route), flush.tick).is_empty()
                 })
             {
                 self.alerts.get_mut(id).expect("just seen").restored.at_stop = AtStop::MutedLater;

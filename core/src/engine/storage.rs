@@ -68,9 +68,9 @@ pub(super) struct Storage {
     /// The job that encodes the checkpoint in progress.
     encoding: Option<WorkId>,
     /// Acknowledgements that wait for an append to be synced, ordered by append number.
-    until_synced: VecDeque<(u64, Ack)>,
+    until_synced: VecDeque<WaitingAck>,
     /// Acknowledgements that wait for an append to be written.
-    until_written: VecDeque<(u64, Ack)>,
+    until_written: VecDeque<WaitingAck>,
     /// The posts of alerts that wait for an append, oldest first.
     posts: VecDeque<WaitingPost>,
     /// Whether a post has timed out waiting for the disk, and no append has been fast since.
@@ -80,7 +80,7 @@ pub(super) struct Storage {
     /// Without overtaking: whether there is an intent whose append has not been requested yet.
     has_intents: bool,
     /// The first steps of notifications whose intents are not written yet.
-    steps: VecDeque<(IntentWrite, WorkId, Box<StepWork>)>,
+    steps: VecDeque<WaitingStep>,
     save_ids: Counter,
     /// The first journal file that the checkpoint in progress does not cover.
     covered_to: u64,
@@ -89,13 +89,28 @@ pub(super) struct Storage {
     tokens: TokenFile,
 }
 
+/// An acknowledgement that waits for the append with this number.
+#[derive(Debug)]
+struct WaitingAck {
+    append: u64,
+    ack: Ack,
+}
+
+/// The first step of a notification, which waits for the write of its intent.
+#[derive(Debug)]
+struct WaitingStep {
+    write: IntentWrite,
+    id: WorkId,
+    step: Box<StepWork>,
+}
+
 /// A post of alerts whose response waits for the journal.
 #[derive(Debug)]
 struct WaitingPost {
     append: u64,
     needs_sync: bool,
     since: Instant,
-    /// Whether `since` excludes the time that the node took for the post itself.
+    /// Whether `since` excludes the time that the engine took for the post itself.
     is_timed: bool,
     reply: Ack,
 }
@@ -277,11 +292,10 @@ impl Storage {
 
     /// Takes the next notification step that no longer has to wait.
     pub(super) fn next_step(&mut self, now: Instant) -> Option<(WorkId, Box<StepWork>)> {
-        let (write, ..) = self.steps.front()?;
-        if self.is_awaited(now, *write) {
+        if self.is_awaited(now, self.steps.front()?.write) {
             return None;
         }
-        self.steps.pop_front().map(|(_, id, step)| (id, step))
+        self.steps.pop_front().map(|waiting| (waiting.id, waiting.step))
     }
 
     /// Holds an acknowledgement until the changes journaled so far are on disk. Returns it if it
@@ -302,8 +316,10 @@ impl Storage {
                     reply: ack,
                 });
             }
-            AckCondition::After(number) => self.until_synced.push_back((number, ack)),
-            AckCondition::Written(number) => self.until_written.push_back((number, ack)),
+            AckCondition::After(append) => self.until_synced.push_back(WaitingAck { append, ack }),
+            AckCondition::Written(append) => {
+                self.until_written.push_back(WaitingAck { append, ack })
+            }
             AckCondition::Broken(err) => return Some(ack.into_failure(&err)),
         }
         None
@@ -322,10 +338,10 @@ impl Storage {
             return Some(post.reply);
         }
         let written =
-            self.until_written.pop_front_if(|(number, _)| journal.has_done(*number, false));
+            self.until_written.pop_front_if(|waiting| journal.has_done(waiting.append, false));
         let synced =
-            || self.until_synced.pop_front_if(|(number, _)| journal.has_done(*number, true));
-        written.or_else(synced).map(|(_, ack)| ack)
+            || self.until_synced.pop_front_if(|waiting| journal.has_done(waiting.append, true));
+        written.or_else(synced).map(|waiting| waiting.ack)
     }
 
     /// Returns when the oldest post stops waiting.
@@ -334,19 +350,22 @@ impl Storage {
         self.posts.front().map(|post| post.since + wait)
     }
 
-    /// Starts the timeouts of the posts from an earlier turn. A busy node issues their append late,
-    /// which must not count against the disk.
+    /// Starts the timeouts of the posts from an earlier turn. A busy engine issues their append
+    /// late, which must not count against the disk.
     fn time_posts(&mut self, now: Instant) {
-        let new = self.posts.iter_mut().rev().take_while(|post| !post.is_timed);
-        for post in new.filter(|post| post.since < now) {
-            (post.since, post.is_timed) = (post.since.max(now.before(POST_SLOW_DISK_WAIT)), true);
+        let untimed = self.posts.iter_mut().rev().take_while(|post| !post.is_timed);
+        for post in untimed.filter(|post| post.since < now) {
+            post.since = post.since.max(now.before(POST_SLOW_DISK_WAIT));
+            post.is_timed = true;
         }
     }
 
     /// Takes the response to the next post that has timed out. Its append continues.
     fn next_overdue(&mut self, now: Instant) -> Option<Ack> {
         self.time_posts(now);
-        self.post_deadline().filter(|deadline| *deadline <= now)?;
+        if now < self.post_deadline()? {
+            return None;
+        }
         self.is_slow = true;
         Some(self.posts.pop_front()?.reply.into_failure("the disk is too slow"))
     }
@@ -369,7 +388,9 @@ impl Storage {
         self.schedule.hasten(now + JOURNAL_RETRY);
         let posts = self.posts.drain(..).map(|post| post.reply);
         let others = self.until_written.drain(..).chain(self.until_synced.drain(..));
-        posts.chain(others.map(|(_, ack)| ack)).for_each(|ack| ack.into_failure(err).send(fx));
+        for ack in posts.chain(others.map(|waiting| waiting.ack)) {
+            ack.into_failure(err).send(fx);
+        }
     }
 
     /// Detects a hung disk, or changes that arrive faster than it can write them.
@@ -483,21 +504,22 @@ impl Storage {
         if ok {
             self.saved_at = Some(now.wall);
         }
-        let (old, has_recovered) = self.journal.end_checkpoint(self.covered_to, ok);
+        let (covered_files, has_recovered) = self.journal.end_checkpoint(self.covered_to, ok);
+        // The checkpoint was written, but the journal is still broken and needs another one.
         if ok && !has_recovered && self.journal.error().is_some() {
             self.schedule.hasten(now.instant + JOURNAL_RETRY);
         }
-        (old, has_recovered)
+        (covered_files, has_recovered)
     }
 
     /// Returns the earliest timeout of the journal and its waiters.
     pub(super) fn deadline(&self) -> Option<Deadline> {
-        let step = self.steps.front().map(|(write, ..)| write.until);
-        let new = self.posts.back().filter(|post| !post.is_timed);
-        let new = new.map(|post| post.since + POST_SLOW_DISK_WAIT);
-        let [step, post, new] = [step, self.post_deadline(), new]
-            .map(|at| at.map(|at| Deadline { at, reason: Reason::Journal }));
-        earliest_of([self.journal.deadline(), step, post, new])
+        let deadline = |at| Deadline { at, reason: Reason::Journal };
+        let step = self.steps.front().map(|waiting| deadline(waiting.write.until));
+        let oldest_post = self.post_deadline().map(deadline);
+        let untimed_post = self.posts.back().filter(|post| !post.is_timed);
+        let untimed_post = untimed_post.map(|post| deadline(post.since + POST_SLOW_DISK_WAIT));
+        earliest_of([self.journal.deadline(), step, oldest_post, untimed_post])
     }
 
     /// Returns when the next maintenance round is due.
@@ -513,7 +535,9 @@ impl Storage {
     /// Acknowledges once the changes journaled so far are on disk, or at once if no write has to be
     /// awaited.
     pub(super) fn acknowledge_when_durable(&mut self, now: Instant, ack: Ack, fx: &mut Effects) {
-        self.defer(now, ack).into_iter().for_each(|ack| ack.send(fx));
+        if let Some(ack) = self.defer(now, ack) {
+            ack.send(fx);
+        }
     }
 
     /// Sends the acknowledgements whose changes are on disk, or that have timed out.
@@ -533,7 +557,9 @@ impl Storage {
         fx: &mut Effects,
     ) {
         match write {
-            Some(write) if self.is_awaited(now, write) => self.steps.push_back((write, id, step)),
+            Some(write) if self.is_awaited(now, write) => {
+                self.steps.push_back(WaitingStep { write, id, step })
+            }
             _ => fx.push(Output::Work(id, Work::Step(step))),
         }
     }

@@ -27,7 +27,7 @@ use super::{Output, effects::Effects, observation::Observation};
 use crate::{
     client::{Environment, Exchange, HttpResponse, Secret, SendError, grpc::Call},
     config::{Config, raw::tracing::Tracing},
-    delivery::{Deliveries, Finished, Ids},
+    delivery::{Deliveries, Finished, Ids, Plan},
     event::Event,
     hash::hex,
     id::{DeliveryId, FlushId, Requester, SendId},
@@ -57,7 +57,7 @@ pub const SPAN_TRIES_MAX: u32 = 5;
 /// How long a shutdown waits for pending spans to be exported. Alertmanager's value.
 pub const SPAN_DRAIN: Duration = Duration::from_secs(5);
 
-/// Creates and exports the spans of a node.
+/// Creates and exports the spans of an engine.
 #[derive(Debug)]
 pub(super) struct Tracer {
     rng: Rng,
@@ -118,7 +118,8 @@ impl Tracer {
         if self.settings != config.tracing {
             self.settings.clone_from(&config.tracing);
             let settings = config.tracing.as_ref();
-            let settings = settings.map(|it| environment::complete(it, &self.environment));
+            let settings =
+                settings.map(|settings| environment::complete(settings, &self.environment));
             self.target = settings.as_ref().map(target);
             self.is_failing = false;
         }
@@ -167,18 +168,20 @@ impl Tracer {
         now: Now,
         id: SendId,
         exchange: &mut Exchange,
-        (delivery, notification, flush_id, integration): (DeliveryId, &str, FlushId, &str),
+        delivery: DeliveryId,
+        plan: &Plan,
     ) {
         if self.target.is_none() {
             return;
         }
         if !self.notifications.contains_key(&delivery) {
-            let flush = self.flushes.get(&flush_id).map(|span| span.own);
+            let flush = self.flushes.get(&plan.flight).map(|span| span.own);
             let name = "notify.Integration.Notify";
             if let Some(mut span) = self.begin(now.wall, Kind::Internal, name, flush) {
-                let integration = Attribute::text(integration);
+                let integration = Attribute::text(plan.integration.name);
                 span.attributes.push(("alerting.notify.integration.name", integration));
-                span.attributes.push(("alerting.group.key", Attribute::text(notification)));
+                let group_key = Attribute::text(&*plan.notification.group_key);
+                span.attributes.push(("alerting.group.key", group_key));
                 self.notifications.insert(delivery, span);
             }
         }
@@ -257,7 +260,9 @@ impl Tracer {
     /// Ends the spans of the flushes whose groups a reload has removed.
     pub(super) fn end_flushes(&mut self, now: Now, is_over: impl Fn(FlushId) -> bool) {
         let spans: Vec<_> = self.flushes.extract_if(.., |id, _| is_over(*id)).collect();
-        spans.into_iter().for_each(|(_, span)| self.end(now, span));
+        for (_, span) in spans {
+            self.end(now, span);
+        }
     }
 
     /// Starts or ends the spans for an observation.
@@ -324,7 +329,8 @@ impl Tracer {
     /// Drops the queued spans, and returns the export in flight.
     pub(super) fn give_up(&mut self) -> Option<SendId> {
         self.waiting.clear();
-        (self.due, self.retry) = (None, None);
+        self.due = None;
+        self.retry = None;
         self.export.take().map(|(id, _)| id)
     }
 
@@ -343,9 +349,11 @@ impl Tracer {
     }
 
     pub(super) fn deadline(&self) -> Option<Deadline> {
+        if self.export.is_some() {
+            return None;
+        }
         let retry = self.retry.as_ref().map(|(at, _)| *at);
-        let due = retry.or(self.due).filter(|_| self.export.is_none());
-        due.map(|at| Deadline { at, reason: Reason::Trace })
+        retry.or(self.due).map(|at| Deadline { at, reason: Reason::Trace })
     }
 
     /// Adds the context of its span to a request to a receiver.
@@ -360,8 +368,7 @@ impl Tracer {
             && let Some(delivery) = deliveries.delivery_of(id)
             && let Some(plan) = deliveries.plan(delivery)
         {
-            let of = (delivery, &*plan.notification.group_key, plan.flight, plan.integration.name);
-            self.begin_request(now, id, exchange, of);
+            self.begin_request(now, id, exchange, delivery, plan);
         }
     }
 
@@ -391,7 +398,9 @@ impl Tracer {
             Err(error) => Some(error.message.clone()),
         };
         let was_failing = core::mem::replace(&mut self.is_failing, error.is_some());
-        if let Some(err) = error.filter(|_| !was_failing) {
+        if let Some(err) = error
+            && !was_failing
+        {
             let dropped = self.dropped;
             fx.log(Event::TracesNotExported { err, dropped });
         }
@@ -403,8 +412,9 @@ impl Tracer {
         if is_draining {
             self.hasten(now);
         }
-        let output = self.next(now, fx.ids());
-        fx.extend(output);
+        if let Some(export) = self.next(now, fx.ids()) {
+            fx.push(export);
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use core::{hash::Hasher as _, time::Duration};
 
 use rustc_hash::FxHasher;
 
-use super::{FlushInProgress, FlushResult, Group, Phase};
+use super::{FlushInProgress, FlushResult, Group, KeepResolved, Phase};
 use crate::{
     alert::Store,
     cow,
@@ -170,8 +170,13 @@ impl Groups {
     /// Keeps the resolved alerts of a flush in their group, for example because a delivery was left
     /// to a peer.
     pub fn hold(&mut self, id: FlushId) {
+        self.keep_resolved(id, KeepResolved::LeftToPeer);
+    }
+
+    /// Keeps the resolved alerts of a flush in their group, if the flush is still in progress.
+    pub(crate) fn keep_resolved(&mut self, id: FlushId, reason: KeepResolved) {
         if let Some(flush) = self.in_progress.get_mut(&id) {
-            flush.held = true;
+            flush.keep_resolved(reason);
         }
     }
 
@@ -421,13 +426,7 @@ impl Groups {
     /// Ends a flush. After a success, the resolved alerts that were not posted again leave the
     /// group, and an empty group is removed. A tick that fell due meanwhile is due now.
     pub fn settle(&mut self, now: Instant, flush: FlushInProgress, alerts: &Store) -> FlushResult {
-        let mut left = Vec::new();
-        if flush.errors.is_empty() && !flush.held {
-            let unchanged = |&&(alert, updated_at): &&(AlertId, Timestamp)| {
-                alerts.get(alert).is_some_and(|entry| entry.alert.updated_at == updated_at)
-            };
-            left = flush.resolved.iter().filter(unchanged).map(|&(alert, _)| alert).collect();
-        }
+        let mut left: Vec<AlertId> = flush.leaving(alerts).collect();
         let group = self.table.get_mut(flush.group.0).expect("a flushing group exists");
         if !left.is_empty() {
             // A reload may have removed an alert meanwhile.

@@ -169,7 +169,7 @@ pub(crate) struct Post {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct State {
     pub(crate) alerts: Vec<AlertState>,
-    /// The records of the notification log as they are stored, owed alerts included.
+    /// The records of the notification log as they are stored, pending alerts included.
     pub(crate) nflog: Vec<(nflog::Key, nflog::Entry)>,
     pub(crate) process: Process,
     /// Whether notifications wait for [`Detail::Settled`].

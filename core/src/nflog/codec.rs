@@ -84,7 +84,7 @@ pub(crate) fn encode_stored(
     pending: Option<&Pending>,
     retention: Duration,
 ) -> Entry {
-    let Some(Pending { since, owed, sent, .. }) = pending else {
+    let Some(Pending { since, alerts, sent, .. }) = pending else {
         return entry.map_or_else(|| Entry::of_nothing(NO_ENTRY, NO_ENTRY), Notified::encode);
     };
     let mut record = match entry {
@@ -95,7 +95,7 @@ pub(crate) fn encode_stored(
             record
         }
     };
-    let numbers = [number(*since)].into_iter().chain(owed.iter().copied());
+    let numbers = [number(*since)].into_iter().chain(alerts.iter().copied());
     put_numbers(&mut record.receiver_data, PENDING, numbers);
     record
 }
@@ -108,7 +108,7 @@ pub(crate) fn decode_stored(
 ) -> (Option<Notified>, Option<Pending>) {
     let numbers = take_numbers(&mut record.receiver_data, PENDING);
     let mut entry = Notified::decode(record);
-    let pending = numbers.split_first().and_then(|(since, owed)| {
+    let pending = numbers.split_first().and_then(|(since, alerts)| {
         let since = time(*since);
         if entry.notes().unconfirmed.is_empty() {
             // The entry is unchanged.
@@ -118,8 +118,8 @@ pub(crate) fn decode_stored(
             entry.timestamp = since;
             entry.notes_mut().lineage.extend(has_peers.then_some(NEVER_NOTIFIED));
         }
-        let owed = without(&sorted(owed.to_vec()).into(), &entry.firing);
-        (!owed.is_empty()).then(|| Pending::new(since, owed))
+        let alerts = without(&sorted(alerts.to_vec()).into(), &entry.firing);
+        (!alerts.is_empty()).then(|| Pending::new(since, alerts))
     });
     ((entry.timestamp != NO_ENTRY).then_some(entry), pending)
 }

@@ -15,10 +15,10 @@ pub(crate) struct Pending {
     /// Entries from before this time may be another integration's, since a reload has moved this
     /// one. It is not stored, so a restart trusts them.
     pub(crate) contested_until: Timestamp,
-    /// The alerts that were owed then. The time starts again when a peer has delivered them.
+    /// The alerts that were pending then. The time starts again when a peer has delivered them.
     pub(crate) oldest: Arc<[u64]>,
-    /// The alerts that are owed as firing.
-    pub(crate) owed: Arc<[u64]>,
+    /// The alerts that are pending as firing.
+    pub(crate) alerts: Arc<[u64]>,
     /// The alerts whose state an attempt may have changed at the receiver.
     pub(crate) sent: Arc<[u64]>,
     /// The reasons to flush again after delivery. Only forecasts read this, and it is not stored.
@@ -27,20 +27,20 @@ pub(crate) struct Pending {
 
 impl Pending {
     /// Creates a notification that has had no attempt.
-    pub(crate) fn new(since: Timestamp, owed: Arc<[u64]>) -> Self {
+    pub(crate) fn new(since: Timestamp, alerts: Arc<[u64]>) -> Self {
         let (sent, follow_up) = Default::default();
         let (basis, contested_until) = (Timestamp::ZERO, Timestamp::ZERO);
-        Self { since, basis, contested_until, oldest: owed.clone(), owed, sent, follow_up }
+        Self { since, basis, contested_until, oldest: alerts.clone(), alerts, sent, follow_up }
     }
 
     /// Returns the rest after some alerts were delivered. It counts from `now` if those were all
     /// of the oldest ones.
     pub(crate) fn without(&self, now: Timestamp, delivered: &[u64]) -> Self {
-        let (owed, sent) = (without(&self.owed, delivered), without(&self.sent, delivered));
-        if owed.len() == self.owed.len() || self.oldest.iter().any(|it| has(&owed, *it)) {
-            Self { owed, sent, ..self.clone() }
+        let (alerts, sent) = (without(&self.alerts, delivered), without(&self.sent, delivered));
+        if alerts.len() == self.alerts.len() || self.oldest.iter().any(|it| has(&alerts, *it)) {
+            Self { alerts, sent, ..self.clone() }
         } else {
-            Self { sent, follow_up: self.follow_up, ..Self::new(now, owed) }
+            Self { sent, follow_up: self.follow_up, ..Self::new(now, alerts) }
         }
     }
 }

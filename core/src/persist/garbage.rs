@@ -44,7 +44,7 @@ pub(super) fn needed_alerts(key: &nflog::Key, entry: &nflog::Entry) -> Vec<u64> 
         };
     }
     let (entry, pending) = codec::decode_stored(entry.clone(), false);
-    let mut hashes = pending.map_or_else(Vec::new, |it| it.owed.to_vec());
+    let mut hashes = pending.map_or_else(Vec::new, |it| it.alerts.to_vec());
     if let Some(entry) = entry {
         hashes.extend(entry.open());
         let deferred = entry.notes().deferred.iter();

@@ -87,11 +87,11 @@ fn current_alert(
     days: Option<u32>,
 ) -> Markup {
     let alert = &why.entry.alert;
-    let print = why.entry.fingerprint.to_string();
+    let fingerprint = why.entry.fingerprint.to_string();
     let text = headline(&alert.annotations);
     let title = title_of(&alert.labels, &alert.annotations);
     let acks = notified::acks(cx.view, cx.now);
-    let id = cx.view.alert_by_print(&print).map_or(AlertId(0), |found| found.0);
+    let id = cx.view.alert_by_print(&fingerprint).map_or(AlertId(0), |found| found.0);
     let ack = Acknowledged::of(cx, &[id], notified::find_ack(&acks, alert));
     let forecast = cx.forecast.filter(|_| !why.groups.is_empty()).map(|simulate| simulate(id));
     let steps = steps(cx, why, id, history, forecast.as_ref());
@@ -109,7 +109,7 @@ fn current_alert(
                 p.text { bdi { (linked(more)) } }
             }
         }
-        (actions(cx, (id, why.entry), &print, &ack))
+        (actions(cx, (id, why.entry), &fingerprint, &ack))
         div.split {
             div {
                 section.card aria-labelledby="told" {
@@ -133,7 +133,7 @@ fn current_alert(
             div {
                 (labels(cx, &alert.labels))
                 (annotations(&alert.annotations))
-                (last_days(cx, &print, &alert.labels, history, days))
+                (last_days(cx, &fingerprint, &alert.labels, history, days))
                 (routing(cx, &alert.labels))
             }
         }
@@ -217,7 +217,7 @@ fn status_line(
 fn actions(
     cx: Context<'_>,
     (id, entry): (AlertId, &Entry),
-    print: &str,
+    fingerprint: &str,
     ack: &Acknowledged<'_>,
 ) -> Markup {
     let alert = &entry.alert;
@@ -230,13 +230,13 @@ fn actions(
                 (external_link(runbook, &html! { "Open the runbook" }, "btn main"))
             }
             @if !is_over {
-                @let link = cx.link(acknowledge::PATH, &[("alert", print)]);
+                @let link = cx.link(acknowledge::PATH, &[("alert", fingerprint)]);
                 (ack.buttons(cx, &[entry], &link, runbook.is_none()))
                 (on_call::escalate_link(cx, &[id], &link))
             }
             @if !is_over && cx.may_act_on(Permission::Silence, &[entry]) {
-                button.only-script type="button" data-hush=(print) { "Silence 1h" }
-                a.btn href=(cx.link("/silences/new", &[("alert", print)])) { "Silence…" }
+                button.only-script type="button" data-hush=(fingerprint) { "Silence 1h" }
+                a.btn href=(cx.link("/silences/new", &[("alert", fingerprint)])) { "Silence…" }
             }
             @if let Some(graph) = graph { (external_link(graph, &html! { "Graph" }, "btn")) }
             button.only-script type="button" data-copy="link" { "Copy" }

@@ -120,18 +120,18 @@ fn last(days: u32) -> String {
 /// Shows when the alert fired in recent days. The script loads this section after the page.
 pub(super) fn last_days(
     cx: Context<'_>,
-    print: &str,
+    fingerprint: &str,
     labels: &Labels,
     history: Option<&RecordedHistory>,
     days: Option<u32>,
 ) -> Markup {
-    let link = cx.link(&format!("/alerts/{print}"), &[("days", "7")]);
+    let link = cx.link(&format!("/alerts/{fingerprint}"), &[("days", "7")]);
     let filter = all_equal(labels);
     html! {
         @if cx.has_history {
             section.card #days aria-labelledby="before" {
                 h2 #before { (last(days.unwrap_or(7))) }
-                @if let Some(history) = history { (problem_list(history)) }
+                @if let Some(history) = history { (read_error_list(history)) }
                 @match history.zip(days) {
                     None => p { a href=(link) data-days { "Show when it fired" } },
                     Some((history, days)) => (week(cx, history, days)),
@@ -157,9 +157,12 @@ fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
     let history_filter =
         HistoryFilter { since: from, limit: usize::MAX, ..HistoryFilter::default() };
     let at = Timestamp::from_micros;
-    let episodes = history.problems(&history_filter);
-    let fired: Vec<(Timestamp, Timestamp)> =
-        episodes.iter().map(|it| (at(it.starts_at), it.ended_at.map_or(cx.now, at))).collect();
+    // The method `problems` returns firings, unlike the field, which has the read errors.
+    let firings = history.problems(&history_filter);
+    let fired: Vec<(Timestamp, Timestamp)> = firings
+        .iter()
+        .map(|firing| (at(firing.starts_at), firing.ended_at.map_or(cx.now, at)))
+        .collect();
     let position = |at: Timestamp| at.since(from).as_secs_f64() / span.as_secs_f64() * 100.0;
     let all: Duration = fired.iter().map(|(from, until)| until.since(*from)).sum();
     let mean = all.checked_div(fired.len() as u32).unwrap_or_default();
@@ -183,17 +186,20 @@ fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
             }
         }
         p { small { (text) } }
-        ul.firings { @for it in episodes.iter().take(FIRINGS_MAX) {
-            li { a href=(episode_link(cx, history, it, cx.now)) { (period(cx, it, cx.now)) } }
+        ul.firings { @for firing in firings.iter().take(FIRINGS_MAX) {
+            li {
+                a href=(episode_link(cx, history, firing, cx.now)) { (period(cx, firing, cx.now)) }
+            }
         } }
-        (layout::and_more(episodes.len().saturating_sub(FIRINGS_MAX), "firing"))
+        (layout::and_more(firings.len().saturating_sub(FIRINGS_MAX), "firing"))
         (gap_list(cx, &history.gaps(from, cx.now)))
     }
 }
 
 /// Lists the reasons why some history was not read.
-pub(super) fn problem_list(history: &RecordedHistory) -> Markup {
-    html! { @for problem in &history.problems { p.error role="alert" { (problem) } } }
+pub(super) fn read_error_list(history: &RecordedHistory) -> Markup {
+    let read_errors = &history.problems;
+    html! { @for error in read_errors { p.error role="alert" { (error) } } }
 }
 
 /// Lists the latest of the periods without history.

@@ -6,7 +6,7 @@ use core::time::Duration;
 use maud::{Markup, html};
 
 use super::{
-    alert_parts::{self, episode_link, problem_list, title_of},
+    alert_parts::{self, episode_link, read_error_list, title_of},
     context::Context,
     formatting::{
         ANNOTATION_TEXT_MAX, exact, excerpt, external_link, is_link, long, severity_of, short,
@@ -101,7 +101,7 @@ fn not_found(
                 " New records appear within " (long(HISTORY_WAIT)) "."
             }
         }
-        (problem_list(history))
+        (read_error_list(history))
         @if is_known {
             p { a href=(cx.link(&format!("/alerts/{fingerprint}"), &[])) { "Show the alert" } }
         }
@@ -189,7 +189,7 @@ impl Firing<'_> {
                     } },
                 } }
             }
-            (problem_list(history))
+            (read_error_list(history))
             div.acts {
                 @if is_current {
                     a.btn.main href=(cx.link(&format!("/alerts/{fingerprint}"), &[])) {

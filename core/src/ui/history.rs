@@ -13,7 +13,7 @@ use maud::{Markup, html};
 
 use self::{chart::SHAPES, lanes::Selection};
 use super::{
-    alert_parts::problem_list,
+    alert_parts::read_error_list,
     context::{Context, filters},
     filter::{Filters, of_parameters},
     formatting::{CHIP_TEXT_MAX, datetime_local, grouped, short},
@@ -224,7 +224,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
             div { dt { "Delivered late" } dd.crit[totals.late > 0] { (grouped(totals.late)) } }
         }
         (search(cx, choice, &filters, &words))
-        (problem_list(&history))
+        (read_error_list(&history))
         (gaps::describe(cx, &history, &gaps))
         @if lanes.shown.is_empty() {
             @if history.loaded_since().is_none_or(|at| at <= since) {

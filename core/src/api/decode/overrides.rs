@@ -35,7 +35,9 @@ fn read(parser: &mut Parser<'_>) -> Result<OverrideDraft, ParseError> {
             "endsAt" => draft.ends_at = time(parser)?,
             "duration" => {
                 let text = parser.text(TEXT)?;
-                draft.days = text.as_deref().and_then(days).unwrap_or_default();
+                // Days follow the clock of the schedule's time zone, so across a daylight saving
+                // change `1d` is not `24h`. The parsed duration cannot tell the two apart.
+                draft.days = text.as_deref().and_then(calendar_days).unwrap_or_default();
                 let duration = text.map(|it| parse_prometheus(&it)).transpose();
                 draft.duration = duration
                     .map_err(|error| ParseError(format!("{error}; use a duration such as 2h")))?;
@@ -49,8 +51,8 @@ fn read(parser: &mut Parser<'_>) -> Result<OverrideDraft, ParseError> {
     Ok(draft)
 }
 
-/// Returns the years, weeks and days of a duration, in days.
-fn days(text: &str) -> Option<u32> {
+/// Returns the years, weeks and days of a duration, in days: 9 for `1w2d36h`.
+fn calendar_days(text: &str) -> Option<u32> {
     let whole = parse_prometheus(&text[..=text.rfind(['y', 'w', 'd'])?]).ok()?;
     u32::try_from(whole.as_secs() / 86_400).ok()
 }

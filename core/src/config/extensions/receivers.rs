@@ -4,7 +4,7 @@ use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
 use super::{
     optional::{self, Skipped},
-    text::{location, mark},
+    text::{location, tag_as_extensions_file},
 };
 use crate::{
     config::{
@@ -100,11 +100,11 @@ impl Addition {
     }
 }
 
-/// Returns the marked line and the column of each receiver of the extensions' document.
+/// Returns the tagged line and the column of each receiver of the extensions' document.
 pub(super) fn starts(document: &Node) -> impl Iterator<Item = (u32, u32)> {
     list_of(document).iter().map(|it| {
         let mut line = it.line;
-        mark(&mut line);
+        tag_as_extensions_file(&mut line);
         (line, it.column)
     })
 }
@@ -119,10 +119,9 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
         }
         let entries = receiver.entries.iter_mut().map(|it| &mut it.spot);
         let spots = entries.chain(receiver.on_failure.as_mut().map(|it| &mut it.spot));
-        spots
-            .chain(options.locations())
-            .chain([&mut receiver.spot])
-            .for_each(|spot| mark(&mut spot.line));
+        for spot in spots.chain(options.locations()).chain([&mut receiver.spot]) {
+            tag_as_extensions_file(&mut spot.line);
+        }
         // The keys were checked above, so duplicates that merge keys cause are no errors here.
         let mut keys = Vec::new();
         for (key, value) in at.node.entries() {
@@ -130,7 +129,7 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
             if name != "name" && !value.is_null() {
                 let mut spot =
                     SourceLocation { line: key.line, column: key.column, ..location(&at) };
-                mark(&mut spot.line);
+                tag_as_extensions_file(&mut spot.line);
                 keys.push((name.into(), spot));
             }
         }
@@ -199,7 +198,7 @@ pub(in crate::config) fn graft(
     let found = sections.iter_mut().find(|(key, _)| key.text() == Some("receivers"));
     let Some((_, Node { value: Value::List(receivers), .. })) = found else { return };
     for mut addition in list_of(extensions).iter().filter(|it| !it.is_null()).cloned() {
-        mark_all(&mut addition);
+        tag_all_lines(&mut addition);
         let name = value_of(&addition, "name").and_then(Node::text);
         let known =
             receivers.iter_mut().find(|it| value_of(it, "name").and_then(Node::text) == name);
@@ -223,13 +222,13 @@ fn value_of<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
     node.entries().iter().find(|(name, _)| name.text() == Some(key)).map(|(_, value)| value)
 }
 
-fn mark_all(node: &mut Node) {
-    mark(&mut node.line);
+fn tag_all_lines(node: &mut Node) {
+    tag_as_extensions_file(&mut node.line);
     match &mut node.value {
         Value::Scalar(_) => {}
-        Value::List(items) => items.iter_mut().for_each(mark_all),
+        Value::List(items) => items.iter_mut().for_each(tag_all_lines),
         Value::Map(entries) => {
-            entries.iter_mut().flat_map(|(key, value)| [key, value]).for_each(mark_all);
+            entries.iter_mut().flat_map(|(key, value)| [key, value]).for_each(tag_all_lines);
         }
     }
 }

@@ -13,9 +13,12 @@ use crate::{
 /// The start of the line between the two files. The name of the extensions file follows.
 const SEPARATOR: &[u8] = b"\n--- # campana extensions file: ";
 
-/// Is added to a line number of the extensions file while its settings are mixed with those of the
-/// main file. No file has as many lines.
-const MARK: u32 = 1 << 30;
+/// The bit of a line number that says that the line is in the extensions file, not in the main
+/// file. No file has as many lines.
+///
+/// The settings of both files are resolved together, and a location has no field for its file. Only
+/// [`tag_as_extensions_file`] and [`take_extensions_file_tag`] use the bit.
+const EXTENSIONS_FILE_TAG: u32 = 1 << 30;
 
 /// Joins the content of a main file and of the extensions file `name` into the text that
 /// [`load`](crate::config::load()) takes. Relative paths in the extensions are relative to `name`.
@@ -67,21 +70,22 @@ pub(in crate::config) fn split(text: &[u8]) -> Result<Texts<'_>, Problem> {
     Ok(Texts { main: &text[..at], extensions })
 }
 
-/// Marks a line number as one of the extensions file.
-pub(in crate::config) const fn mark(line: &mut u32) {
-    *line |= MARK;
+/// Records in a line number that it refers to the extensions file. The number must not be shown
+/// until [`take_extensions_file_tag`] has restored it.
+pub(in crate::config) const fn tag_as_extensions_file(line: &mut u32) {
+    *line |= EXTENSIONS_FILE_TAG;
 }
 
-/// Returns the marked location of a value in the extensions file.
+/// Returns whether a problem is in the extensions file, and restores its plain line number.
+pub(in crate::config) const fn take_extensions_file_tag(problem: &mut Problem) -> bool {
+    let is_tagged = problem.line & EXTENSIONS_FILE_TAG != 0;
+    problem.line &= !EXTENSIONS_FILE_TAG;
+    is_tagged
+}
+
+/// Returns the [tagged](tag_as_extensions_file) location of a value in the extensions file.
 pub(super) fn location(at: &Cursor<'_>) -> SourceLocation {
     let mut location = at.source_location();
-    mark(&mut location.line);
+    tag_as_extensions_file(&mut location.line);
     location
-}
-
-/// Removes the mark from a problem's line, and returns whether it had one.
-pub(in crate::config) const fn unmark(problem: &mut Problem) -> bool {
-    let is_marked = problem.line & MARK != 0;
-    problem.line &= !MARK;
-    is_marked
 }

@@ -19,7 +19,7 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 /// The expired silences whose successors may still be on their way.
 #[derive(Debug, Default)]
 pub(super) struct PeerExpiries {
-    /// Those whose end has yet to be handled.
+    /// The silences that arrived as expired, and whose end has yet to be handled.
     announced: BTreeSet<silence::Id>,
     ended: Vec<Arc<Silence>>,
     first_at: Instant,
@@ -50,7 +50,7 @@ impl PeerExpiries {
         if self.ended.is_empty() {
             self.first_at = now;
         }
-        self.ended.extend(ended.extract_if(.., |it| self.announced.remove(&it.id)));
+        self.ended.extend(ended.extract_if(.., |silence| self.announced.remove(&silence.id)));
         if self.next_at().is_some_and(|at| at <= now) {
             ended.extend(core::mem::take(&mut self.ended));
         }

@@ -20,11 +20,13 @@ use crate::{
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Retries {
     requested: BTreeSet<(Instant, Subject)>,
-    /// The due ones whose groups were found, and since when they wait.
-    found: (Vec<Retry>, Instant),
+    /// The due retries whose groups were found.
+    found: Vec<Retry>,
+    /// Since when the `found` retries wait.
+    found_at: Instant,
     /// The keys whose last notification got a permanent error.
     refused: BTreeSet<Key>,
-    /// Those that have not had their retry, by rate limit scope, which is the account or its
+    /// The refused keys that have not had their retry, by rate limit scope: the account or its
     /// channel. Each gets only one, since the error may be about the message.
     by_account: BTreeMap<u64, BTreeSet<Key>>,
 }
@@ -56,8 +58,8 @@ impl Retries {
 
     #[inline]
     pub(in crate::engine) fn next_at(&self) -> Option<Instant> {
-        let (found, since) = &self.found;
-        earliest(self.requested.first().map(|it| it.0), found.first().map(|_| *since))
+        let requested_at = self.requested.first().map(|(at, _)| *at);
+        earliest(requested_at, (!self.found.is_empty()).then_some(self.found_at))
     }
 
     /// Notes a refusal. After a success, returns the keys that the same `account` had refused.
@@ -76,26 +78,30 @@ impl Retries {
             End::Skipped(_) | End::Delivered(_) => _ = self.refused.remove(key),
         }
         let is_accepted = matches!(finished.end, End::Delivered(_)) && finished.attempts > 0;
-        let account = (is_accepted && !self.by_account.is_empty()).then(account)?;
-        let keys = self.by_account.remove(&account)?.into_iter();
-        Some(keys.filter(|it| self.refused.contains(it)).collect())
+        if !is_accepted || self.by_account.is_empty() {
+            return None;
+        }
+        let keys = self.by_account.remove(&account())?.into_iter();
+        Some(keys.filter(|key| self.refused.contains(key)).collect())
     }
 
     /// Takes the next retry that is due. A reload may have removed its group since.
     pub(in crate::engine) fn pop_due(&mut self, state: &StateRef<'_>) -> Option<Retry> {
         let now = state.now.instant;
-        if self.found.0.is_empty() && self.next_at()? <= now {
-            let due = self.requested.extract_if(.., |it| it.0 <= now).map(|it| it.1);
-            self.found = (find(state, due), now);
+        if self.found.is_empty() && self.next_at()? <= now {
+            let due =
+                self.requested.extract_if(.., |(at, _)| *at <= now).map(|(_, subject)| subject);
+            self.found = find(state, due);
+            self.found_at = now;
         }
-        self.found.0.pop()
+        self.found.pop()
     }
 
     /// Forgets the refusals of the groups that are gone.
     pub(super) fn sweep(&mut self, exists: impl Fn(&Key) -> bool) {
         self.refused.retain(exists);
         self.by_account.retain(|_, keys| {
-            keys.retain(|it| self.refused.contains(it));
+            keys.retain(|key| self.refused.contains(key));
             !keys.is_empty()
         });
     }
@@ -103,7 +109,9 @@ impl Retries {
 
 /// Returns the notifications of some subjects, with one pass over the groups.
 fn find(state: &StateRef<'_>, subjects: impl Iterator<Item = Subject>) -> Vec<Retry> {
-    let (mut keys, mut alerts) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+    // By group key, and by whether the retry is for a group that has not flushed yet.
+    let mut keys = BTreeMap::<_, Vec<_>>::new();
+    let mut alerts = BTreeSet::new();
     for subject in subjects {
         match subject {
             Subject::Notification(ref key) | Subject::Redial(ref key) | Subject::Step(ref key) => {
@@ -116,22 +124,21 @@ fn find(state: &StateRef<'_>, subjects: impl Iterator<Item = Subject>) -> Vec<Re
             Subject::Calls(hash) => _ = alerts.insert(hash),
         }
     }
-    let (config, mut found) = (state.config, Vec::new());
+    let config = state.config;
+    let mut found = Vec::new();
     for (id, group) in state.groups.iter() {
         let is_early = !state.groups.has_flushed(id);
-        found.extend(
-            keys.get(&(group.key.clone(), is_early)).into_iter().flatten().map(
-                |(key, is_redial)| Retry { group: id, key: key.clone(), is_redial: *is_redial },
-            ),
-        );
-        // The receivers of steps get theirs from the count, which starts again.
+        for (key, is_redial) in keys.get(&(group.key.clone(), is_early)).into_iter().flatten() {
+            found.push(Retry { group: id, key: key.clone(), is_redial: *is_redial });
+        }
+        // Only the route's own receiver needs a retry for its suspended calls. The receivers of
+        // steps get theirs from the escalation's count, which starts again.
         let receiver = &config.tree.route(group.route).receiver;
-        if !is_early
+        let may_have_suspended_calls = !is_early
             && config.limit(receiver).is_some()
-            && group.members.iter().any(|it| alerts.contains(&state.alert(*it).nflog_hash))
-            && let Some(receiver) = config.receiver(receiver)
-        {
-            let calls = receiver.log_keys(group.key.clone()).filter(|it| config.queues_calls(it));
+            && group.members.iter().any(|member| alerts.contains(&state.alert(*member).nflog_hash));
+        if may_have_suspended_calls && let Some(receiver) = config.receiver(receiver) {
+            let calls = receiver.log_keys(group.key.clone()).filter(|key| config.queues_calls(key));
             found.extend(calls.map(|key| Retry { group: id, key, is_redial: false }));
         }
     }

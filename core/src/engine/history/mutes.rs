@@ -88,7 +88,8 @@ impl RecordedMutes {
         entries: &[&Entry],
         new: &mut BTreeMap<MuteCause, Vec<u64>>,
     ) {
-        let (index, mut scratch) = (cx.inhibitor.index(), inhibit::Scratch::default());
+        let index = cx.inhibitor.index();
+        let mut scratch = inhibit::Scratch::default();
         let is_live =
             |id| cx.alerts.get(id).is_some_and(|source| !source.alert.is_resolved(cx.now.wall));
         let mut query = index.query(is_live, &mut scratch);
@@ -146,7 +147,8 @@ impl RecordedMutes {
         let changed = entries.iter().filter(|entry| self.is_new(entry, kind, cause));
         let hashes = Vec::from_iter(changed.map(|entry| entry.nflog_hash));
         if !hashes.is_empty() {
-            let (receiver, names) = (receiver.clone(), names.to_vec());
+            let receiver = receiver.clone();
+            let names = names.to_vec();
             new.insert(MuteCause::Intervals { receiver, names, is_outside }, hashes);
         }
     }

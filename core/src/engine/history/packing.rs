@@ -57,7 +57,7 @@ pub(super) enum NoteKind {
     /// An alert was posted as resolved again.
     EndsAgain { alert: Alert, hash: u64 },
     /// The firing ones among these alerts were extended after a pause.
-    Extended(Snapshot<alert::Entry>, bool),
+    Extended { alerts: Snapshot<alert::Entry>, has_changed: bool },
     /// An alert fires.
     Fires { alert: Alert, hash: u64 },
     /// A cluster member joined or left.
@@ -140,8 +140,17 @@ pub struct Packed {
     pub(super) writer: Box<Writer>,
     /// The bytes to append to the file that was the last one before the job; may be empty.
     pub(super) block: Vec<u8>,
-    /// The start time, in microseconds, and the first bytes of a new file.
-    pub(super) file: Option<(i64, Vec<u8>)>,
+    /// The file that the job has started, if any.
+    pub(super) file: Option<NewFile>,
+}
+
+/// The beginning of a history file.
+#[derive(Debug)]
+pub(super) struct NewFile {
+    /// The start time, in microseconds.
+    pub(super) began: i64,
+    /// The header and the initial state.
+    pub(super) bytes: Vec<u8>,
 }
 
 impl Packing {
@@ -159,12 +168,12 @@ impl Packing {
         if let Some(InitialState {
             now,
             life: Lifecycle::GoesOn,
-            alerts,
+            alerts: Some(alerts),
             is_after_gap: false,
             ..
         }) = &initial_state
         {
-            alerts.iter().for_each(|alerts| write_expiries(&mut writer, now.wall, alerts));
+            write_expiries(&mut writer, now.wall, alerts);
         }
         let block = if writer.is_empty() { Vec::new() } else { writer.take() };
         let Some(initial_state) = initial_state else {
@@ -172,8 +181,8 @@ impl Packing {
         };
         let began = initial_state.now.wall.as_micros();
         let mut writer = Box::new(initial_state.write());
-        let file = [header(began), writer.take()].concat();
-        Packed { writer, block, file: Some((began, file)) }
+        let bytes = [header(began), writer.take()].concat();
+        Packed { writer, block, file: Some(NewFile { began, bytes }) }
     }
 }
 
@@ -182,8 +191,8 @@ impl NoteKind {
     pub(super) fn weight(&self) -> usize {
         match self {
             Self::Notification(report) => report.alerts.len().max(1),
-            Self::Peer(it) => (it.entry.firing.len() + it.entry.resolved.len()).max(1),
-            Self::Extended(alerts, _) | Self::Stops(alerts) => alerts.len().max(1),
+            Self::Peer(peer) => (peer.entry.firing.len() + peer.entry.resolved.len()).max(1),
+            Self::Extended { alerts, .. } | Self::Stops(alerts) => alerts.len().max(1),
             _ => 1,
         }
     }
@@ -200,9 +209,9 @@ fn write(writer: &mut Writer, note: Note) {
             writer.ends(at, hash, ended_at, is_explicit)
         }
         NoteKind::EndsAgain { alert, hash } => writer.ends_again(at, &alert, hash),
-        NoteKind::Extended(alerts, has_changed) => {
-            let extended = alerts.iter().filter(|(_, it)| it.restored.is_unconfirmed);
-            let extended = extended.map(|(_, it)| state_of(it)).collect();
+        NoteKind::Extended { alerts, has_changed } => {
+            let extended = alerts.iter().filter(|(_, entry)| entry.restored.is_unconfirmed);
+            let extended = extended.map(|(_, entry)| state_of(entry)).collect();
             writer.detail(at, &Detail::Extended(extended, has_changed));
         }
         NoteKind::Fires { alert, hash } => writer.fires(at, &alert, hash, false),
@@ -220,7 +229,7 @@ fn write(writer: &mut Writer, note: Note) {
 
 /// Records the alerts that have expired since the last flush of their groups.
 fn write_expiries(writer: &mut Writer, now: Timestamp, alerts: &Snapshot<alert::Entry>) {
-    for (_, entry) in alerts.iter().filter(|(_, it)| it.alert.is_resolved(now)) {
+    for (_, entry) in alerts.iter().filter(|(_, entry)| entry.alert.is_resolved(now)) {
         writer.ends(now, entry.nflog_hash, entry.alert.ends_at.at, false);
     }
 }
@@ -239,10 +248,18 @@ fn write_notification(writer: &mut Writer, at: Timestamp, report: &Report) {
             writer.reworded(at, sent.hash, &sent.alert.annotations);
         }
     }
-    report.identity.inspect(|identity| _ = writer.is_new_notification(*identity));
-    report.outcome.inspect(|outcome| writer.detail(at, &Detail::Outcome(*outcome)));
-    report.duty.iter().for_each(|it| writer.detail(at, &Detail::Duty(it.clone())));
-    let words = NotificationFields {
+    if let Some(identity) = report.identity {
+        // The writer remembers the identity, so that a copy of the log entry that arrives from a
+        // peer is not recorded as another notification.
+        writer.is_new_notification(identity);
+    }
+    if let Some(outcome) = report.outcome {
+        writer.detail(at, &Detail::Outcome(outcome));
+    }
+    if let Some(duty) = &report.duty {
+        writer.detail(at, &Detail::Duty(duty.clone()));
+    }
+    let fields = NotificationFields {
         receiver: &report.receiver,
         integration: &report.integration,
         group_key: &report.group_key,
@@ -251,7 +268,7 @@ fn write_notification(writer: &mut Writer, at: Timestamp, report: &Report) {
         attempts: report.attempts,
         took_us: u64::try_from(report.took.as_micros()).unwrap_or(u64::MAX),
     };
-    writer.notified(at, &words, sent.map(|sent| (sent.hash, sent.resolved)));
+    writer.notified(at, &fields, sent.map(|sent| (sent.hash, sent.resolved)));
 }
 
 impl InitialState {
@@ -267,14 +284,15 @@ impl InitialState {
             writer.member(now, name, true);
         }
         // A replay needs the silences that may have muted a restored alert at the stop.
-        let alerts = self.alerts.iter().flat_map(Snapshot::iter).map(|(_, it)| it);
-        let restored = alerts.filter(|it| it.restored.is_unconfirmed);
-        let since = restored.map(|it| it.alert.updated_at).fold(now, Timestamp::min);
-        for silence in self.silences.iter().filter(|it| it.state(since) != State::Expired) {
+        let alerts = self.alerts.iter().flat_map(Snapshot::iter).map(|(_, entry)| entry);
+        let restored = alerts.filter(|entry| entry.restored.is_unconfirmed);
+        let since = restored.map(|entry| entry.alert.updated_at).fold(now, Timestamp::min);
+        for silence in self.silences.iter().filter(|silence| silence.state(since) != State::Expired)
+        {
             writer.silence(now, silence, Change::Known);
         }
         let Some(alerts) = &self.alerts else { return writer };
-        for (_, entry) in alerts.iter().filter(|(_, it)| !it.alert.is_resolved(now)) {
+        for (_, entry) in alerts.iter().filter(|(_, entry)| !entry.alert.is_resolved(now)) {
             writer.fires(now, &entry.alert, entry.nflog_hash, true);
         }
         if let Some((nflog, groups)) = &self.log_and_groups {
@@ -293,17 +311,18 @@ impl InitialState {
         if matches!(self.life, Lifecycle::Starts) {
             // Restored alerts that have resolved may still be notified, which needs their labels.
             for (_, entry) in
-                alerts.iter().filter(|(_, it)| it.groups > 0 && it.alert.is_resolved(now))
+                alerts.iter().filter(|(_, entry)| entry.groups > 0 && entry.alert.is_resolved(now))
             {
                 writer.ends_again(now, &entry.alert, entry.nflog_hash);
             }
         }
         if let Some(mut state) = self.state() {
-            let hashes: BTreeSet<u64> = state.alerts.iter().map(|it| it.hash).collect();
+            let hashes: BTreeSet<u64> = state.alerts.iter().map(|alert| alert.hash).collect();
             let mut stored = BTreeMap::new();
-            for (_, it) in alerts.iter().filter(|(_, it)| hashes.contains(&it.nflog_hash)) {
-                writer.alert(&it.alert, it.nflog_hash);
-                stored.insert(it.nflog_hash, &it.alert.labels);
+            for (_, entry) in alerts.iter().filter(|(_, entry)| hashes.contains(&entry.nflog_hash))
+            {
+                writer.alert(&entry.alert, entry.nflog_hash);
+                stored.insert(entry.nflog_hash, &entry.alert.labels);
             }
             state.reduce_log(&stored, true);
             writer.detail(now, &Detail::State(state));
@@ -316,15 +335,18 @@ impl InitialState {
         let awaits_cluster = self.awaits_cluster;
         if self.life == Lifecycle::Starts {
             let Saved { alerts, nflog, groups, is_replayed, .. } = &**self.restored.as_ref()?;
-            let state =
-                |it: &Alert| AlertState::of(it, it.labels.nflog_hash(), Restored::default());
+            let state = |alert: &Alert| {
+                AlertState::of(alert, alert.labels.nflog_hash(), Restored::default())
+            };
             let process =
                 Process::Starts { groups: groups.clone(), has_read_journal: *is_replayed };
-            let (alerts, nflog) = (alerts.iter().map(state).collect(), nflog.clone());
+            let alerts = alerts.iter().map(state).collect();
+            let nflog = nflog.clone();
             return Some(detail::State { alerts, nflog, process, awaits_cluster });
         }
-        let (now, alerts, (log, groups)) =
-            (self.now, self.alerts.as_ref()?, self.log_and_groups.as_ref()?);
+        let now = self.now;
+        let alerts = self.alerts.as_ref()?;
+        let (log, groups) = self.log_and_groups.as_ref()?;
         let keys = log.entries().all().map(|(key, _)| key);
         let keys: BTreeSet<_> = keys.chain(log.all_pending().map(|(key, _)| key)).collect();
         let record = |key: &nflog::Key| (key.clone(), log.record(key));
@@ -332,8 +354,10 @@ impl InitialState {
             self.records.encode_for_history().chain(keys.into_iter().map(record)).collect();
         // A reload brings a resolved alert back if a receiver may consider it firing.
         let open = detail::open_alerts(&nflog);
-        let alerts = alerts.iter().filter(|(_, it)| {
-            it.groups > 0 || !it.alert.is_resolved(now.wall) || open.contains(&it.nflog_hash)
+        let alerts = alerts.iter().filter(|(_, entry)| {
+            entry.groups > 0
+                || !entry.alert.is_resolved(now.wall)
+                || open.contains(&entry.nflog_hash)
         });
         let wall = |at: Instant| now.wall + at.since(now.instant) - now.instant.since(at);
         let resolved = |id: &AlertId| {
@@ -341,18 +365,23 @@ impl InitialState {
             entry.alert.is_resolved(now.wall).then_some(entry.nflog_hash)
         };
         let extra_flush = |id: u32| {
-            let index = self.extra_flushes.binary_search_by_key(&GroupId(id), |it| it.0).ok()?;
-            Some(wall(self.extra_flushes[index].1))
+            let index =
+                self.extra_flushes.binary_search_by_key(&GroupId(id), |(group, _)| *group).ok()?;
+            let (_, at) = self.extra_flushes[index];
+            Some(wall(at))
         };
-        let timers = groups.iter().map(|(id, group)| Timer {
-            mark: resume::state(now, group, &self.config.tree).0,
-            next_flush: wall(group.next_flush),
-            extra_flush: extra_flush(id),
-            flushes: group.flushes,
-            resolved: group.members.iter().filter_map(resolved).collect(),
-            muted_by: group.muted_by.to_vec(),
-            is_flushing: group.flight.is_some(),
-            other_phase: group.other_phase().map(|first| first.map(wall)),
+        let timers = groups.iter().map(|(id, group)| {
+            let (mark, _) = resume::state(now, group, &self.config.tree);
+            Timer {
+                mark,
+                next_flush: wall(group.next_flush),
+                extra_flush: extra_flush(id),
+                flushes: group.flushes,
+                resolved: group.members.iter().filter_map(resolved).collect(),
+                muted_by: group.muted_by.to_vec(),
+                is_flushing: group.flight.is_some(),
+                other_phase: group.other_phase().map(|first| first.map(wall)),
+            }
         });
         let running = Running {
             started_at: self.started_at,

@@ -56,16 +56,19 @@ impl PeerEntry {
 
     /// Records the notification at the time of its entry, unless no alert is proven to be in it.
     pub(super) fn write(&self, writer: &mut Writer, now: Timestamp) {
-        let (key, entry) = (&self.key, &self.entry);
+        let key = &self.key;
+        let entry = &self.entry;
 
         let firing = entry.firing.iter().filter(|hash| entry.kept(**hash).is_none());
-        let resolved = entry.resolved.iter().filter(|_| self.sends_resolved);
-        let mut alerts =
-            firing.map(|hash| (*hash, false)).chain(resolved.map(|hash| (*hash, true))).peekable();
+        let resolved: &[u64] = if self.sends_resolved { &entry.resolved } else { &[] };
+        let mut alerts = firing
+            .map(|hash| (*hash, false))
+            .chain(resolved.iter().map(|hash| (*hash, true)))
+            .peekable();
         if alerts.peek().is_none() || !writer.is_new_notification(identity(key, entry)) {
             return;
         }
-        let words = NotificationFields {
+        let fields = NotificationFields {
             receiver: &key.receiver,
             integration: &format!("{}[{}]", key.integration, key.index),
             group_key: &key.group_key,
@@ -76,7 +79,9 @@ impl PeerEntry {
         };
         // The peer's clock may be ahead.
         let at = entry.timestamp.min(now);
-        self.duty.iter().for_each(|it| writer.detail(at, &Detail::Duty(it.clone())));
-        writer.notified(at, &words, alerts);
+        if let Some(duty) = &self.duty {
+            writer.detail(at, &Detail::Duty(duty.clone()));
+        }
+        writer.notified(at, &fields, alerts);
     }
 }

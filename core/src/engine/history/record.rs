@@ -1,4 +1,4 @@
-//! The methods through which the node records events in history.
+//! The methods through which the engine records events in history.
 
 use alloc::{
     collections::BTreeSet,
@@ -24,6 +24,7 @@ use crate::{
     delivery::{Attempted, DeliveryPurpose, End, Finished},
     engine::{
         naming::{integration_id_of, integration_name},
+        notifier::{Undelivered, Wait},
         observation::{Observation, ObserverContext},
         pipeline::Flush,
     },
@@ -82,16 +83,17 @@ impl History {
         observation: &Observation<'_>,
     ) {
         match observation {
-            Observation::Abandoned(it) => {
-                self.record_failure(cx, &it.key, &it.alerts, it.error(), Duration::ZERO)
+            Observation::Abandoned(abandoned) => {
+                let error = abandoned.error();
+                self.record_failure(cx, &abandoned.key, &abandoned.alerts, error, Duration::ZERO)
             }
-            Observation::Undelivered(it) => {
-                let age = it.lost_at.map(|at| cx.now.wall.since(at)).unwrap_or_default();
-                self.record_failure(cx, &it.key, &it.alerts, it.error.clone(), age)
+            Observation::Undelivered(Undelivered { key, alerts, error, lost_at, .. }) => {
+                let age = lost_at.map(|at| cx.now.wall.since(at)).unwrap_or_default();
+                self.record_failure(cx, key, alerts, error.clone(), age)
             }
             Observation::Attempted(attempted) => self.record_attempt(cx, attempted),
             // A replay applies the limit itself, so this wait is not an outage.
-            Observation::Delayed(_, crate::engine::notifier::Wait::Limit) => {}
+            Observation::Delayed(_, Wait::Limit) => {}
             Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
             Observation::Finished(finished) => self.record_notification(cx, finished),
             Observation::FlushEnded(_, flush_result) => self.record_retained(cx, flush_result),
@@ -101,10 +103,12 @@ impl History {
             Observation::Rejoined(id) => self.record_repeated_resolution(cx, *id),
             Observation::Restarted(id, end) => self.record_new_start(cx, *id, *end),
             Observation::Resolved(ended) => self.record_resolutions(cx, ended),
-            Observation::RecordChanged(changed, record) => {
-                self.record_on_call(cx, changed, *record)
+            Observation::RecordChanged(changed, (key, entry)) => {
+                self.record_on_call(cx, changed, key, entry)
             }
-            Observation::AcknowledgementEnded(it) => self.record_timeout(cx, it),
+            Observation::AcknowledgementEnded(acknowledgement) => {
+                self.record_timeout(cx, acknowledgement)
+            }
             Observation::EntryMerged(key, replaced_at) => self.record_peer(cx, key, *replaced_at),
             Observation::SilenceMerged(id) => self.record_silence(cx, id),
             Observation::ReceiversChanged(names) => self.record_reload(cx, names),
@@ -113,9 +117,11 @@ impl History {
             }
             Observation::Switched => self.record_config(cx),
             Observation::Cluster(event) => self.record_member(cx, event),
-            Observation::Audited(it) => self.note_detail(cx.now, Detail::Audit((*it).clone())),
-            Observation::ReplyIgnored(it) => {
-                self.note_detail(cx.now, Detail::IgnoredReply((*it).clone()))
+            Observation::Audited(record) => {
+                self.note_detail(cx.now, Detail::Audit((*record).clone()))
+            }
+            Observation::ReplyIgnored(reply) => {
+                self.note_detail(cx.now, Detail::IgnoredReply((*reply).clone()))
             }
             Observation::Noted(detail) => self.note_detail(cx.now, (*detail).clone()),
             Observation::Stopping => self.record_shutdown(cx),
@@ -123,8 +129,8 @@ impl History {
         }
     }
 
-    /// Returns the record of a pause if the `deadline` of a node that last ran at `before` has long
-    /// passed.
+    /// Returns the record of a pause if the `deadline` of an engine that last ran at `before` has
+    /// long passed.
     #[inline]
     pub(in crate::engine) fn pause_since(
         now: Now,
@@ -143,7 +149,8 @@ impl History {
         let late = lateness(cx);
 
         let Some(entry) = cx.alerts.get(id) else { return };
-        let (alert, hash) = (&entry.alert, entry.nflog_hash);
+        let alert = &entry.alert;
+        let hash = entry.nflog_hash;
         let kind = if alert.is_resolved(cx.now.wall) {
             NoteKind::Resolves { alert: alert.clone(), hash }
         } else {
@@ -163,7 +170,8 @@ impl History {
     ) {
         let Update { id, transition, change, before, .. } = *update;
         let Some(entry) = cx.alerts.get(id) else { return };
-        let (hash, starts_at) = (entry.nflog_hash, entry.alert.starts_at.at);
+        let hash = entry.nflog_hash;
+        let starts_at = entry.alert.starts_at.at;
         match transition {
             // The alert may be older than this process, and it makes its group wait.
             Transition::New if entry.alert.is_resolved(cx.now.wall) => {
@@ -183,11 +191,11 @@ impl History {
         if change == Change::Life {
             self.record_alert(cx, id);
         }
-        let is_first = before.at < cx.downtime.resumed_at();
-        if transition == Transition::Renewed
-            && (is_first || has_revoked || starts_at != before.starts_at)
-        {
-            let given = |stamp: Option<Stamp>| stamp.map(|it| it.at);
+        let is_first_since_downtime = before.at < cx.downtime.resumed_at();
+        let affects_replay =
+            is_first_since_downtime || has_revoked || starts_at != before.starts_at;
+        if transition == Transition::Renewed && affects_replay {
+            let given = |stamp: Option<Stamp>| stamp.map(|stamp| stamp.at);
             let times = (given(posted.starts_at), given(posted.ends_at));
             self.note_detail(cx.now, Detail::Posted(Post { hash, times, starts_at }));
         }
@@ -208,7 +216,7 @@ impl History {
     /// Records the extended end times of alerts after a pause.
     fn record_extension(&mut self, cx: &ObserverContext<'_>, has_changed: bool) {
         if cx.alerts.len() <= HISTORY_STATE_MAX {
-            self.note(cx.now, NoteKind::Extended(cx.alerts.snapshot(), has_changed));
+            self.note(cx.now, NoteKind::Extended { alerts: cx.alerts.snapshot(), has_changed });
         }
     }
 
@@ -219,10 +227,11 @@ impl History {
 
     /// Records a first attempt that failed. The notification itself is recorded when it ends, which
     /// a crash may prevent.
-    fn record_attempt(&mut self, cx: &ObserverContext<'_>, it: &Attempted) {
-        self.last_attempt = it.took;
-        if it.attempt == 1 && it.retried.is_some() {
-            let detail = retrying(&it.receiver, &it.integration, &it.group_key, it.took);
+    fn record_attempt(&mut self, cx: &ObserverContext<'_>, attempted: &Attempted) {
+        let Attempted { receiver, integration, group_key, took, .. } = attempted;
+        self.last_attempt = *took;
+        if attempted.attempt == 1 && attempted.retried.is_some() {
+            let detail = retrying(receiver, integration, group_key, *took);
             self.note_detail(cx.now, detail);
         }
     }
@@ -230,7 +239,8 @@ impl History {
     /// Records that a notification waits for its receiver.
     fn record_throttled(&mut self, cx: &ObserverContext<'_>, id: DeliveryId) {
         if let Some(plan) = cx.deliveries.plan(id) {
-            let (key, ago) = (&plan.log_key, Duration::ZERO);
+            let key = &plan.log_key;
+            let ago = Duration::ZERO;
             self.note_detail(
                 cx.now,
                 retrying(&key.receiver, &plan.integration, &key.group_key, ago),
@@ -320,8 +330,9 @@ impl History {
             last_attempt_us: micros(self.last_attempt),
             is_final: matches!(finished.end, End::Failed { is_final: true, .. }),
         });
-        let entry = has_peers.then(|| cx.log.get(&plan.log_key)).flatten();
-        let first_start = || plan.notification.alerts.iter().map(|it| it.alert.starts_at.at).min();
+        let entry = if has_peers { cx.log.get(&plan.log_key) } else { None };
+        let first_start =
+            || plan.notification.alerts.iter().map(|sent| sent.alert.starts_at.at).min();
         let report = Report {
             duty: duty(cx, &plan.log_key, first_start, reason == ESCALATION_REASON),
             receiver: plan.notification.receiver.clone(),
@@ -361,7 +372,7 @@ impl History {
             took,
             alerts: alerts
                 .iter()
-                .map(|it| NotificationAlert { resolved: false, ..it.clone() })
+                .map(|alert| NotificationAlert { resolved: false, ..alert.clone() })
                 .collect(),
             sends_resolved: false,
             is_fallback: false,
@@ -382,12 +393,13 @@ impl History {
         // An older entry may be this member's own, from a disk that it has lost, or one that has
         // expired here and that a peer has renewed.
         let known_until = replaced_at.unwrap_or(cx.log.swept_until()).max(cx.started_at);
-        if let Some(mut entry) =
-            cx.log.get(key).and_then(|it| PeerEntry::new(cx.config, key, it, known_until))
+        if let Some(entry) = cx.log.get(key)
+            && let Some(mut peer) = PeerEntry::new(cx.config, key, entry, known_until)
         {
-            let counts = entry.entry.firing.iter().flat_map(|it| cx.records.counts(*it));
-            entry.duty = duty(cx, key, || counts.filter_map(|it| it.1.since).min(), false);
-            self.note(cx.now, NoteKind::Peer(entry.into()));
+            let counts = peer.entry.firing.iter().flat_map(|hash| cx.records.counts(*hash));
+            let first_start = || counts.filter_map(|(_, count, _)| count.since).min();
+            peer.duty = duty(cx, key, first_start, false);
+            self.note(cx.now, NoteKind::Peer(peer.into()));
         }
     }
 
@@ -405,7 +417,8 @@ impl History {
         &mut self,
         cx: &ObserverContext<'_>,
         changed: &Changed,
-        (key, entry): (&nflog::Key, &nflog::Entry),
+        key: &nflog::Key,
+        entry: &nflog::Entry,
     ) {
         let detail = || Detail::Acknowledgement(key.clone(), entry.clone());
         let (hash, id) = match &changed.id {
@@ -425,20 +438,21 @@ impl History {
             | Id::Notice(..) => return,
         };
         let all = cx.records.acknowledgements();
-        let is_released = all.end_by_id(id, hash).is_some_and(|it| it.cause == Cause::Released);
+        let is_released = all.end_by_id(id, hash).is_some_and(|end| end.cause == Cause::Released);
         // A replay finds by itself that an acknowledged alert has resolved here.
         if !changed.is_shared || is_released {
             self.note_detail(cx.now, detail());
         }
         let Some(acknowledgement) = all.get(id) else { return };
-        let had_ended = matches!(changed.old, Some(Content::AcknowledgedFiring(it)) if it.holds());
-        // A member with a new disk also gets the ends of the last few days.
-        let is_news = |it: &firing::End| {
-            it.holds() != had_ended
-                && (changed.is_shared
-                    || it.seen_at >= cx.started_at
-                    || cx.now.wall < acknowledgement.ends_at)
+        let had_ended =
+            matches!(changed.old, Some(Content::AcknowledgedFiring(end)) if end.holds());
+        // A member with a new disk also gets the ends of the last few days, which are not recorded.
+        let is_recent = |end: &firing::End| {
+            changed.is_shared
+                || end.seen_at >= cx.started_at
+                || cx.now.wall < acknowledgement.ends_at
         };
+        let is_news = |end: &firing::End| end.holds() != had_ended && is_recent(end);
         if let Some(end) = all.end(acknowledgement, hash).filter(is_news) {
             let change = if end.holds() {
                 CoverageChange::Ended(end.cause)
@@ -450,23 +464,25 @@ impl History {
     }
 
     /// Records that the duration of an acknowledgement has run out, if it still covered an alert.
-    fn record_timeout(&mut self, cx: &ObserverContext<'_>, it: &Acknowledgement) {
-        let is_open =
-            |hash: &u64| cx.records.acknowledgements().end(it, *hash).is_none_or(|it| !it.holds());
-        let alerts: Vec<u64> = it.alerts.iter().copied().filter(is_open).collect();
+    fn record_timeout(&mut self, cx: &ObserverContext<'_>, acknowledgement: &Acknowledgement) {
+        let is_open = |hash: &u64| {
+            cx.records.acknowledgements().end(acknowledgement, *hash).is_none_or(|end| !end.holds())
+        };
+        let alerts: Vec<u64> = acknowledgement.alerts.iter().copied().filter(is_open).collect();
         if !alerts.is_empty() {
-            self.note_coverage(cx, it, alerts, CoverageChange::TimedOut);
+            self.note_coverage(cx, acknowledgement, alerts, CoverageChange::TimedOut);
         }
     }
 
     fn note_coverage(
         &mut self,
         cx: &ObserverContext<'_>,
-        of: &Acknowledgement,
+        acknowledgement: &Acknowledgement,
         alerts: Vec<u64>,
         change: CoverageChange,
     ) {
-        let (id, created_by) = (of.id.clone(), of.created_by.clone());
+        let id = acknowledgement.id.clone();
+        let created_by = acknowledgement.created_by.clone();
         self.note_detail(cx.now, Detail::Coverage(Coverage { id, created_by, alerts, change }));
     }
 

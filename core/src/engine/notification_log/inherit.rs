@@ -2,8 +2,8 @@
 //!
 //! A rewritten route gives its groups other keys, and another `group_by` makes other groups of the
 //! same alerts. If a group only has another key, its entry is copied. Alerts that are in other
-//! groups become unconfirmed there, since the receiver may consider them firing. Owed alerts stay
-//! owed.
+//! groups become unconfirmed there, since the receiver may consider them firing. Pending alerts
+//! stay pending.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -47,21 +47,29 @@ pub(in crate::engine) struct OldRoutes<'a> {
 impl<'a> OldRoutes<'a> {
     /// Keeps the routes of alerts that were routed by the `old` configuration.
     pub(in crate::engine) fn new(old: &'a Config, alerts: &alert::Store) -> Self {
-        let of = |index| alerts.get(AlertId(index)).map(|it| it.routes.clone());
+        let of = |index| alerts.get(AlertId(index)).map(|entry| entry.routes.clone());
         Self { tree: &old.tree, lists: (0..alerts.end()).map(of).collect() }
     }
 
     fn of(&self, id: AlertId) -> impl Iterator<Item = &Route> {
         let own = self.lists.get(id.0 as usize).into_iter().flatten();
-        own.flat_map(|it| it.iter()).map(|it| self.tree.route(*it))
+        own.flat_map(|list| list.iter()).map(|route| self.tree.route(*route))
     }
 }
 
 /// Log entries, by their receivers.
 type ByReceiver<'a> = BTreeMap<&'a str, Vec<(&'a Key, &'a Notified)>>;
 
-/// Owed alerts that no integration can get any more, by their keys and with the reason.
+/// Pending alerts that no integration can get any more, by their keys and with the reason.
 type Orphans = Vec<(Key, Arc<[NotificationAlert]>, &'static str)>;
+
+/// The last notified state of an alert in one group.
+struct LastState {
+    /// Whether the receiver may consider the alert firing. Otherwise it has got the resolution.
+    may_be_firing: bool,
+    /// The timestamp of the group's log entry.
+    at: Timestamp,
+}
 
 impl EntryGroups {
     pub(in crate::engine) fn of(state: &StateRef<'_>, log: &NotificationLog) -> Self {
@@ -82,7 +90,7 @@ impl EntryGroups {
 
     /// Includes the groups and entries that were added in the meantime. None may have been removed.
     pub(in crate::engine) fn update(&mut self, state: &StateRef<'_>, log: &NotificationLog) {
-        if (self.ids.len(), self.group_count) != (log.entries.len(), state.groups.len()) {
+        if self.ids.len() != log.entries.len() || self.group_count != state.groups.len() {
             *self = Self::of(state, log);
         }
     }
@@ -116,7 +124,7 @@ fn keys_of<'a>(
     receiver: Option<&'a Receiver>,
     group_key: Arc<str>,
 ) -> impl Iterator<Item = Key> + 'a {
-    receiver.into_iter().flat_map(move |it| it.log_keys(group_key.clone()))
+    receiver.into_iter().flat_map(move |receiver| receiver.log_keys(group_key.clone()))
 }
 
 /// Returns the keys under which the integration of `key` can be notified of an alert.
@@ -127,7 +135,9 @@ pub(in crate::engine) fn keys_like<'a>(
 ) -> impl Iterator<Item = Key> + 'a {
     let routes = entry.routes.iter().map(|&route| config.tree.route(route));
     routes
-        .filter(move |it| config.can_notify(it, &key.receiver) && config.integration(key).is_some())
+        .filter(move |route| {
+            config.can_notify(route, &key.receiver) && config.integration(key).is_some()
+        })
         .map(move |route| Key { group_key: group_key(route, entry), ..key.clone() })
 }
 
@@ -147,7 +157,7 @@ impl NotificationLog {
     ) -> Vec<&'a Arc<str>> {
         let keys =
             self.entries.keys_of(group_key).chain(log::keys_of(self.ledger.pending(), group_key));
-        BTreeSet::from_iter(keys.filter_map(|it| select(&it.receiver))).into_iter().collect()
+        BTreeSet::from_iter(keys.filter_map(|key| select(&key.receiver))).into_iter().collect()
     }
 
     /// Returns the channels of people that a group of the receiver `source` has used, sorted.
@@ -158,9 +168,9 @@ impl NotificationLog {
         source: &str,
         group_key: &Arc<str>,
     ) -> Vec<&'a Arc<str>> {
-        let steps = config.extensions().steps.get(source).filter(|it| !it.reach.is_empty());
+        let steps = config.extensions().steps.get(source).filter(|steps| !steps.reach.is_empty());
         steps.map_or_else(Vec::new, |steps| {
-            self.receivers_among(group_key, |it| steps.selectable(it))
+            self.receivers_among(group_key, |name| steps.selectable(name))
         })
     }
 
@@ -191,7 +201,7 @@ impl NotificationLog {
     ) -> impl Iterator<Item = Key> + use<'a> {
         let steps = self.step_receivers(config, &route.receiver, &group_key);
         let all = core::iter::once(&route.receiver).chain(steps);
-        all.flat_map(move |it| keys_of(config.receiver(it), group_key.clone()))
+        all.flat_map(move |name| keys_of(config.receiver(name), group_key.clone()))
     }
 
     /// Returns the [`used_keys`](Self::used_keys) of all groups of an alert.
@@ -206,9 +216,14 @@ impl NotificationLog {
 
     /// Returns the keys of fallback digests that have an entry or pending alerts.
     pub(in crate::engine) fn digest_keys(&self) -> BTreeSet<&Key> {
-        let (receiver, integration) = Default::default();
-        let first = Key { group_key: PREFIX.into(), receiver, integration, index: 0 };
-        let pending = self.ledger.pending().iter_from(&first).map(|it| it.0);
+        // Keys are sorted by group key, so those of digests follow this one without a gap.
+        let first = Key {
+            group_key: PREFIX.into(),
+            receiver: Default::default(),
+            integration: Default::default(),
+            index: 0,
+        };
+        let pending = self.ledger.pending().iter_from(&first).map(|(key, _)| key);
         let is_own = |key: &&Key| is_digest(&key.group_key);
         self.entries
             .keys_from(&first)
@@ -232,11 +247,12 @@ impl NotificationLog {
         now: Timestamp,
         config: &Config,
         receiver: &str,
-        (from, to): (&Arc<str>, &Arc<str>),
+        from: &Arc<str>,
+        to: &Arc<str>,
     ) {
-        let steps = self.step_receivers(config, receiver, from).map(|it| &**it);
-        let receivers = steps.chain([receiver]).map(|it| config.receiver(it));
-        for key in receivers.flat_map(|it| keys_of(it, from.clone())) {
+        let steps = self.step_receivers(config, receiver, from).map(|name| &**name);
+        let receivers = steps.chain([receiver]).map(|name| config.receiver(name));
+        for key in receivers.flat_map(|receiver| keys_of(receiver, from.clone())) {
             if let Some(entry) = self.get(&key).cloned() {
                 self.put_copy(now, &Key { group_key: to.clone(), ..key }, entry);
             }
@@ -262,44 +278,47 @@ impl NotificationLog {
         for (_, group) in state.groups.iter().filter(|(_, group)| group.flushes == 0) {
             let receiver = state.config.receiver(&state.config.tree.route(group.route).receiver);
             for key in keys_of(receiver, group.key.clone()) {
-                let differs = |(id, entry): &(AlertId, &alert::Entry)| match self.last_state(
-                    old.of(*id),
-                    entry,
-                    &key,
-                ) {
-                    None => false,
-                    Some((fires, _)) if !self.may_be_firing(&key, entry.nflog_hash) => fires,
-                    Some((fires, at)) => {
-                        !fires && self.get(&key).is_some_and(|it| at > it.timestamp)
+                let differs = |(id, entry): &(AlertId, &alert::Entry)| {
+                    let Some(last) = self.last_state(old.of(*id), entry, &key) else {
+                        return false;
+                    };
+                    if self.may_be_firing(&key, entry.nflog_hash) {
+                        // The former group has sent the resolution after this entry was written.
+                        !last.may_be_firing
+                            && self.get(&key).is_some_and(|own| last.at > own.timestamp)
+                    } else {
+                        last.may_be_firing
                     }
                 };
                 let members = group.members.iter().map(|&id| (id, state.alert(id)));
-                let hashes: Vec<u64> = members.filter(differs).map(|it| it.1.nflog_hash).collect();
+                let hashes: Vec<u64> =
+                    members.filter(differs).map(|(_, entry)| entry.nflog_hash).collect();
                 self.mark_unconfirmed(state.now.wall, &key, &hashes);
             }
         }
     }
 
-    /// Returns whether the integration of a key may consider an alert firing from another group of
-    /// its earlier `routes`, and since when.
+    /// Returns the latest state of an alert that the integration of a key has got from another
+    /// group, among those of the alert's earlier `routes`.
     fn last_state<'a>(
         &self,
         routes: impl Iterator<Item = &'a Route>,
         entry: &alert::Entry,
         key: &Key,
-    ) -> Option<(bool, Timestamp)> {
+    ) -> Option<LastState> {
         let keys = routes
             .filter(|route| route.receiver == key.receiver)
             .map(|route| group_key(route, entry));
-        let states = keys.filter(|it| *it != key.group_key).filter_map(|group_key| {
-            let (key, hash) = (Key { group_key, ..key.clone() }, entry.nflog_hash);
+        let states = keys.filter(|other| *other != key.group_key).filter_map(|group_key| {
+            let key = Key { group_key, ..key.clone() };
+            let hash = entry.nflog_hash;
             let last = self.get(&key);
-            let is_in_flight = self.pending(&key).is_some_and(|it| has(&it.sent, hash));
-            let fires = is_in_flight || last.is_some_and(|it| it.is_open(hash));
-            let at = last.map_or(Timestamp::EPOCH, |it| it.timestamp);
-            (fires || has(&last?.resolved, hash)).then_some((fires, at))
+            let is_in_flight = self.pending(&key).is_some_and(|pending| has(&pending.sent, hash));
+            let may_be_firing = is_in_flight || last.is_some_and(|last| last.is_open(hash));
+            let at = last.map_or(Timestamp::EPOCH, |last| last.timestamp);
+            (may_be_firing || has(&last?.resolved, hash)).then_some(LastState { may_be_firing, at })
         });
-        states.max_by_key(|(_, at)| *at)
+        states.max_by_key(|state| state.at)
     }
 
     /// Copies entries to the groups with the same receiver, labels and alerts, from routes that
@@ -323,7 +342,7 @@ impl NotificationLog {
         let mut left: BTreeMap<&str, ByReceiver<'_>> = BTreeMap::new();
         for (key, entry) in groups.without_group(&self.entries) {
             let mut sources = returning.get(&key.group_key).into_iter().flat_map(BTreeMap::keys);
-            if !sources.any(|it| steps.can_notify(it, &key.receiver))
+            if !sources.any(|source| steps.can_notify(source, &key.receiver))
                 && let Some(labels) = group_key::labels(&key.group_key)
             {
                 left.entry(labels)
@@ -341,12 +360,13 @@ impl NotificationLog {
             let Some(own) = left.get(group_key::labels(group_key).unwrap_or_default()) else {
                 return;
             };
-            let named = [source].into_iter().chain(steps.named(source).iter().map(|it| &**it));
-            let on_call = steps.get(source).filter(|it| !it.reach.is_empty()).into_iter();
-            let channels = on_call
-                .flat_map(|it| own.keys().copied().filter(|name| it.selectable(name).is_some()));
-            for (from, entry) in named.chain(channels).filter_map(|it| own.get(it)).flatten() {
-                if hashes().iter().any(|&it| entry.is_open(it) || has(&entry.resolved, it)) {
+            let named = [source].into_iter().chain(steps.named(source).iter().map(|name| &**name));
+            let on_call = steps.get(source).filter(|steps| !steps.reach.is_empty()).into_iter();
+            let channels = on_call.flat_map(|steps| {
+                own.keys().copied().filter(|name| steps.selectable(name).is_some())
+            });
+            for (from, entry) in named.chain(channels).filter_map(|name| own.get(name)).flatten() {
+                if hashes().iter().any(|&hash| entry.is_open(hash) || has(&entry.resolved, hash)) {
                     copies.push((
                         Key { group_key: group_key.clone(), ..(*from).clone() },
                         (*entry).clone(),
@@ -360,7 +380,9 @@ impl NotificationLog {
             });
         }
         for (group_key, sources) in &returning {
-            sources.iter().for_each(|(source, hashes)| copy(group_key, source, &|| hashes.clone()));
+            for (source, hashes) in sources {
+                copy(group_key, source, &|| hashes.clone());
+            }
         }
         for (to, entry) in copies {
             self.put_copy(state.now.wall, &to, entry);
@@ -382,13 +404,17 @@ impl NotificationLog {
                 open.entry(hash).or_default().push((key, entry.timestamp));
             }
         }
-        let (mut marked, mut marks) = (Vec::new(), BTreeMap::<Key, Vec<u64>>::new());
-        for (id, entry) in state.alerts.iter().take_while(|_| !open.is_empty()) {
+        if open.is_empty() {
+            return Vec::new();
+        }
+        let mut marked = Vec::new();
+        let mut marks: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
+        for (id, entry) in state.alerts.iter() {
             for &(from, at) in open.get(&entry.nflog_hash).into_iter().flatten() {
                 // A later notification of the current group takes precedence.
                 let needs_mark = |to: &Key| {
-                    self.get(to).is_none_or(|it| {
-                        it.timestamp < at && !self.may_be_firing(to, entry.nflog_hash)
+                    self.get(to).is_none_or(|current| {
+                        current.timestamp < at && !self.may_be_firing(to, entry.nflog_hash)
                     })
                 };
                 let keys = keys_like(state.config, entry, from).filter(|to| to != from);
@@ -398,7 +424,9 @@ impl NotificationLog {
                 }
             }
         }
-        marks.iter().for_each(|(key, hashes)| self.mark_unconfirmed(state.now.wall, key, hashes));
+        for (key, hashes) in &marks {
+            self.mark_unconfirmed(state.now.wall, key, hashes);
+        }
         marked
     }
 
@@ -411,30 +439,34 @@ impl NotificationLog {
         groups: &EntryGroups,
     ) {
         let has_route = |key: &Key| {
-            state.config.tree.routes_of(&key.group_key).any(|it| it.receiver == key.receiver)
+            state.config.tree.routes_of(&key.group_key).any(|route| route.receiver == key.receiver)
         };
         let mut absent = Vec::new();
         for ((key, entry), group) in groups.entries(&self.entries) {
+            if entry.firing.is_empty() {
+                continue;
+            }
             let members = match group {
-                _ if entry.firing.is_empty() => continue,
                 Some(id) if state.groups.get(id).is_some_and(|group| group.flushes > 0) => continue,
                 Some(id) => member_hashes(state, id),
                 None if has_route(key) => Vec::new(),
                 None => continue,
             };
             let hashes: Vec<u64> =
-                entry.firing.iter().copied().filter(|it| !has(&members, *it)).collect();
-            absent.extend((!hashes.is_empty()).then(|| (key.clone(), hashes)));
+                entry.firing.iter().copied().filter(|hash| !has(&members, *hash)).collect();
+            if !hashes.is_empty() {
+                absent.push((key.clone(), hashes));
+            }
         }
         for (key, hashes) in absent {
             self.mark_unconfirmed(state.now.wall, &key, &hashes);
         }
     }
 
-    /// Moves owed alerts to the keys that they have now: those of the same integration or, if they
-    /// are routed elsewhere, of their new receivers. Returns the alerts that are still owed, and
-    /// those that no integration can get. Unless they `may_have_moved`, only the alerts of removed
-    /// integrations are checked.
+    /// Moves pending alerts to the keys that they have now: those of the same integration or, if
+    /// they are routed elsewhere, of their new receivers. Returns the alerts that are still
+    /// pending, and those that no integration can get. Unless they `may_have_moved`, only the
+    /// alerts of removed integrations are checked.
     pub(in crate::engine) fn move_pending(
         &mut self,
         state: &StateRef<'_>,
@@ -444,40 +476,47 @@ impl NotificationLog {
     ) -> (Vec<AlertId>, Orphans) {
         let exists = |key: &Key| {
             keys_of(state.config.receiver(&key.receiver), key.group_key.clone())
-                .any(|it| it == *key)
+                .any(|current| current == *key)
                 && (!is_digest(&key.group_key) || has_digest(key))
         };
         let mut from: BTreeMap<u64, Vec<Key>> = BTreeMap::new();
         for (key, pending) in self.all_pending() {
-            if may_have_moved && !is_digest(&key.group_key) || !exists(key) {
-                pending
-                    .owed
-                    .iter()
-                    .for_each(|hash| from.entry(*hash).or_default().push(key.clone()));
+            if (may_have_moved && !is_digest(&key.group_key)) || !exists(key) {
+                for &hash in pending.alerts.iter() {
+                    from.entry(hash).or_default().push(key.clone());
+                }
             }
         }
-        let mut owed: BTreeMap<Key, Vec<u64>> =
+        if from.is_empty() {
+            return (Vec::new(), Vec::new());
+        }
+        // The old keys start with no alerts, so that one which loses all of them is cleared.
+        let mut moved: BTreeMap<Key, Vec<u64>> =
             from.values().flatten().map(|key| (key.clone(), Vec::new())).collect();
         // A new group key must not restart the wait for `on_failure`.
         let mut pending_since = BTreeMap::new();
-        let (mut still_owed, mut orphans) = (Vec::new(), BTreeMap::<Key, Vec<AlertId>>::new());
-        for (id, entry) in state.alerts.iter().take_while(|_| !from.is_empty()) {
+        let mut still_pending = Vec::new();
+        let mut orphans: BTreeMap<Key, Vec<AlertId>> = BTreeMap::new();
+        for (id, entry) in state.alerts.iter() {
             for old in from.get(&entry.nflog_hash).into_iter().flatten() {
                 let config = state.config;
-                let routes = entry.routes.iter().map(|it| config.tree.route(*it));
+                let routes = entry.routes.iter().map(|route| config.tree.route(*route));
                 let mut keys = Vec::from_iter(keys_like(config, entry, old));
                 let keeps_receiver = || {
-                    config.receiver(&old.receiver).is_some_and(|it| !it.integrations.is_empty())
-                        && routes.clone().any(|it| config.can_notify(it, &old.receiver))
+                    config
+                        .receiver(&old.receiver)
+                        .is_some_and(|receiver| !receiver.integrations.is_empty())
+                        && routes.clone().any(|route| config.can_notify(route, &old.receiver))
                 };
-                if is_digest(&old.group_key) || !exists(old) && keeps_receiver() {
+                if is_digest(&old.group_key) || (!exists(old) && keeps_receiver()) {
                     keys.clear();
                 } else if keys.contains(old) {
                     keys = [old.clone()].into();
                 } else if keys.is_empty() {
                     // Its own route has another receiver now, or has lost a step. The other routes
                     // take over only if that leaves nobody to notify.
-                    let own = routes.clone().filter(|it| group_key(it, entry) == old.group_key);
+                    let own =
+                        routes.clone().filter(|route| group_key(route, entry) == old.group_key);
                     keys = first_keys(state, overrides, entry, own);
                     if keys.is_empty() {
                         keys = first_keys(state, overrides, entry, routes);
@@ -485,15 +524,15 @@ impl NotificationLog {
                     // The receiver of another route may have had the whole firing.
                     let has_got = |key: &Key| {
                         let last =
-                            self.get(key).filter(|it| it.timestamp >= entry.alert.starts_at.at);
-                        last.is_some_and(|it| {
-                            has(&it.resolved, entry.nflog_hash)
-                                || entry.alert.is_resolved(it.timestamp)
+                            self.get(key).filter(|last| last.timestamp >= entry.alert.starts_at.at);
+                        last.is_some_and(|last| {
+                            has(&last.resolved, entry.nflog_hash)
+                                || entry.alert.is_resolved(last.timestamp)
                         })
                     };
                     if !keys.iter().all(has_got) {
                         keys.retain(|key| !has_got(key));
-                    } else if keys.iter().any(|it| it.group_key == old.group_key) {
+                    } else if keys.iter().any(|key| key.group_key == old.group_key) {
                         // A step was removed, and the first receiver has had its own page.
                         continue;
                     }
@@ -502,23 +541,24 @@ impl NotificationLog {
                     orphans.entry(old.clone()).or_default().push(id);
                     continue;
                 }
-                still_owed.push(id);
-                let since = self.pending(old).map_or(state.now.wall, |it| it.since);
-                for key in keys.iter().filter(|it| is_same_integration(it, old)) {
+                still_pending.push(id);
+                let since = self.pending(old).map_or(state.now.wall, |pending| pending.since);
+                for key in keys.iter().filter(|key| is_same_integration(key, old)) {
                     let earliest = pending_since.entry(key.clone()).or_insert(since);
                     *earliest = since.min(*earliest);
                 }
-                keys.into_iter()
-                    .for_each(|key| owed.entry(key).or_default().push(entry.nflog_hash));
+                for key in keys {
+                    moved.entry(key).or_default().push(entry.nflog_hash);
+                }
             }
         }
-        for (key, hashes) in owed {
+        for (key, hashes) in moved {
             // A key that only gains alerts keeps its own.
             let own: Vec<u64> = self
-                .owed(&key)
+                .pending_alerts(&key)
                 .iter()
                 .copied()
-                .filter(|it| !from.get(it).is_some_and(|keys| keys.contains(&key)))
+                .filter(|hash| !from.get(hash).is_some_and(|keys| keys.contains(&key)))
                 .collect();
             let since = pending_since.get(&key).copied().unwrap_or(state.now.wall);
             self.apply(since, &key, Cause::Decided(union(&own, &hashes)));
@@ -531,7 +571,7 @@ impl NotificationLog {
             };
             (key, state.copy(&ids), reason)
         });
-        (still_owed, orphans.collect())
+        (still_pending, orphans.collect())
     }
 }
 
@@ -543,12 +583,14 @@ fn first_keys<'a>(
     entry: &alert::Entry,
     routes: impl Iterator<Item = &'a Route> + Clone,
 ) -> Vec<Key> {
-    let (config, roster, mut keys) = (state.config, state.config.roster(overrides), Vec::new());
-    let first = routes
-        .clone()
-        .flat_map(|it| roster.selected(&it.receiver, state.now.wall).chain([&it.receiver]));
+    let config = state.config;
+    let roster = config.roster(overrides);
+    let mut keys = Vec::new();
+    let first = routes.clone().flat_map(|route| {
+        roster.selected(&route.receiver, state.now.wall).chain([&route.receiver])
+    });
     for name in BTreeSet::from_iter(first) {
-        for route in routes.clone().filter(|it| config.can_notify(it, name)) {
+        for route in routes.clone().filter(|route| config.can_notify(route, name)) {
             keys.extend(keys_of(config.receiver(name), group_key(route, entry)));
         }
     }

@@ -17,7 +17,7 @@ mod tests;
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{Change, NotificationLog};
+use super::{Change, NotificationLog, backlog::Backlog};
 use crate::{
     cow::Sorted,
     delivery::Plan,
@@ -79,14 +79,14 @@ impl Ledger {
         &self.pending
     }
 
-    /// Continues with the pending notifications of another node.
+    /// Continues with the pending notifications of another engine.
     pub(super) fn adopt(&mut self, pending: Sorted<Key, Pending>) {
         self.pending = pending;
     }
 
     /// Sets a key's pending notification, or removes it if nothing is left of it.
     pub(super) fn put(&mut self, key: &Key, pending: Pending) {
-        if pending.owed.is_empty() && pending.sent.is_empty() {
+        if pending.alerts.is_empty() && pending.sent.is_empty() {
             self.pending.remove(key);
         } else {
             self.pending.put(key.clone(), pending, |_, _| true);
@@ -98,30 +98,34 @@ impl NotificationLog {
     /// Applies a cause to the pages under a key.
     pub(in crate::engine) fn apply(&mut self, now: Timestamp, key: &Key, cause: Cause<'_>) {
         match cause {
-            Cause::Decided(owed) => self.set_pending(now, key, owed, None),
-            Cause::Attempted(owed, id, plan) => self.set_pending(now, key, owed, Some((id, plan))),
+            Cause::Decided(alerts) => self.set_pending(now, key, alerts, None),
+            Cause::Attempted(alerts, id, plan) => {
+                self.set_pending(now, key, alerts, Some((id, plan)));
+            }
             Cause::Failed => {
                 self.revise(key, |old| Pending { sent: Arc::default(), ..old.clone() });
                 self.changes.push_back((key.clone(), Change::Pending(None)));
             }
-            // The entry that causes these two is journaled, and the pending alerts with it.
+            // `Delivered` and `Logged` queue no change: the log entry that causes them is
+            // journaled, and its record includes the pending alerts.
             Cause::Delivered(firing) => {
-                if let Some(old) = self.ledger.pending.remove(key).filter(|it| *it.owed != *firing)
+                if let Some(old) =
+                    self.ledger.pending.remove(key).filter(|old| *old.alerts != *firing)
                 {
-                    self.ledger.put(key, Pending::new(now, without(&old.owed, firing)));
+                    self.ledger.put(key, Pending::new(now, without(&old.alerts, firing)));
                 }
             }
             Cause::Logged(_) if self.is_contested(key) => {}
             Cause::Logged(firing) => self.revise(key, |old| old.without(now, firing)),
             Cause::Due(alerts, since) => {
-                self.set_pending(since, key, union(self.owed(key), alerts), None);
+                self.set_pending(since, key, union(self.pending_alerts(key), alerts), None);
             }
             Cause::Undelivered(alerts, since) => {
-                if self.get(key).is_none_or(|entry| alerts.iter().any(|it| entry.fires(*it))) {
+                if self.get(key).is_none_or(|entry| alerts.iter().any(|hash| entry.fires(*hash))) {
                     self.mark_unconfirmed(now, key, alerts);
                 }
                 self.apply(now, key, Cause::Due(alerts, since));
-                if self.pending(key).is_some_and(|it| since < it.since) {
+                if self.pending(key).is_some_and(|old| since < old.since) {
                     self.revise(key, |old| Pending { since, oldest: alerts.into(), ..old.clone() });
                     self.ledger.newly_due.push((key.receiver.clone(), since));
                     self.changes.push_back((key.clone(), Change::Pending(None)));
@@ -133,32 +137,34 @@ impl NotificationLog {
             Cause::Deferred(all) => self.set_deferred(now, key, all),
             Cause::Withdrawn(alerts) => {
                 let mut all = self.deferred(key).to_vec();
-                all.iter_mut().for_each(|it| it.pending.retain(|hash| !has(alerts, *hash)));
+                for deferred in &mut all {
+                    deferred.pending.retain(|hash| !has(alerts, *hash));
+                }
                 self.set_deferred(now, key, all);
                 if let Some(old) = self.pending(key) {
-                    self.set_pending(now, key, without(&old.owed, alerts), None);
+                    self.set_pending(now, key, without(&old.alerts, alerts), None);
                 }
             }
             Cause::Moved(to) => {
                 if let Some(pending) = self.ledger.pending.remove(key) {
                     self.ledger.put(to, pending);
-                    self.changes.extend([key, to].map(|it| (it.clone(), Change::Pending(None))));
+                    self.changes.extend([key, to].map(|key| (key.clone(), Change::Pending(None))));
                 }
             }
             Cause::Contested(contested_until) => {
                 self.revise(key, |old| Pending { contested_until, ..old.clone() });
             }
             Cause::Followed(follow_up) => {
-                if self.pending(key).is_some_and(|it| it.follow_up != follow_up) {
+                if self.pending(key).is_some_and(|old| old.follow_up != follow_up) {
                     self.revise(key, |old| Pending { follow_up, ..old.clone() });
                 }
             }
         }
     }
 
-    /// Returns whether an alert is pending under a key, for any of its recipients.
-    pub(in crate::engine) fn is_pending(&self, key: &Key, hash: u64) -> bool {
-        has(self.owed(key), hash) || self.get(key).is_some_and(|it| it.defers(hash))
+    /// Returns what the recipients under a key lack.
+    pub(in crate::engine) fn backlog(&self, key: &Key) -> Backlog<'_> {
+        Backlog { common: self.pending_alerts(key), deferred: self.deferred(key) }
     }
 
     /// Returns whether the success of a flush's last delivery would remove an alert from the group
@@ -166,33 +172,38 @@ impl NotificationLog {
     #[inline]
     pub(in crate::engine) fn would_lose_page(&self, state: &StateRef<'_>, id: FlushId) -> bool {
         let Some(flush) = state.groups.flush_in_progress(id) else { return false };
-        if flush.resolved.is_empty() || flush.pending > 1 || flush.held || !flush.errors.is_empty()
-        {
+        let leaving = flush.leaving(state.alerts);
+        if flush.pending > 1 || leaving.clone().next().is_none() {
             return false;
         }
-        let leaving = flush.resolved.iter().filter_map(|(alert, posted_at)| {
-            state.alerts.get(*alert).filter(|it| it.alert.updated_at == *posted_at)
-        });
         let group = state.groups.get(flush.group).expect("a flushing group exists");
-        self.used_keys(state.config, state.config.tree.route(group.route), group.key.clone())
-            .map(|key| self.owed(&key))
-            .any(|owed| !owed.is_empty() && leaving.clone().any(|it| has(owed, it.nflog_hash)))
+        let route = state.config.tree.route(group.route);
+        self.used_keys(state.config, route, group.key.clone()).any(|key| {
+            let pages = self.pending_alerts(&key);
+            !pages.is_empty() && leaving.clone().any(|id| has(pages, state.alert(id).nflog_hash))
+        })
     }
 
     /// Returns whether the entry of a key may be another integration's, and so ends no page.
     pub(in crate::engine) fn is_contested(&self, key: &Key) -> bool {
-        let until = self.pending(key).map(|it| it.contested_until).filter(|it| !it.is_zero());
-        until.is_some_and(|until| self.get(key).is_some_and(|it| it.timestamp < until))
+        let until = self
+            .pending(key)
+            .map(|pending| pending.contested_until)
+            .filter(|until| !until.is_zero());
+        until.is_some_and(|until| self.get(key).is_some_and(|entry| entry.timestamp < until))
     }
 
     /// Returns the recipients under a key that lack a notification which the others have got.
     pub(in crate::engine) fn deferred(&self, key: &Key) -> &[Deferred] {
-        self.get(key).map_or(&[], |it| &it.notes().deferred)
+        self.get(key).map_or(&[], |entry| &entry.notes().deferred)
     }
 
     /// Returns the keys with [deferred](Self::deferred) recipients. It scans the whole log.
     pub(in crate::engine) fn deferred_keys(&self) -> impl Iterator<Item = &Key> {
-        self.entries().all().filter(|it| !it.1.notes().deferred.is_empty()).map(|it| it.0)
+        self.entries()
+            .all()
+            .filter(|(_, entry)| !entry.notes().deferred.is_empty())
+            .map(|(key, _)| key)
     }
 
     /// Takes a receiver that has got more pending pages, with the time at which they fell due.
@@ -212,7 +223,7 @@ impl NotificationLog {
         &mut self,
         since: Timestamp,
         key: &Key,
-        owed: Arc<[u64]>,
+        alerts: Arc<[u64]>,
         attempt: Option<(DeliveryId, &Plan)>,
     ) {
         let old = self.ledger.pending.get(key);
@@ -220,21 +231,23 @@ impl NotificationLog {
         if let Some((_, plan)) = attempt {
             sent = changed_by(plan, self.get(key), &sent);
         }
-        let is_same = old
-            .map_or(owed.is_empty() && sent.is_empty(), |old| old.owed == owed && old.sent == sent);
+        let is_same = match old {
+            Some(old) => old.alerts == alerts && old.sent == sent,
+            None => alerts.is_empty() && sent.is_empty(),
+        };
         if is_same {
             return;
         }
-        if owed.iter().any(|hash| old.is_none_or(|old| !has(&old.owed, *hash))) {
+        if alerts.iter().any(|hash| old.is_none_or(|old| !has(&old.alerts, *hash))) {
             self.ledger.newly_due.push((key.receiver.clone(), since));
         }
         let new = match old {
-            Some(old) if !old.owed.is_empty() => Pending { owed, sent, ..old.clone() },
+            Some(old) if !old.alerts.is_empty() => Pending { alerts, sent, ..old.clone() },
             _ => Pending {
                 sent,
-                follow_up: old.map(|it| it.follow_up).unwrap_or_default(),
-                basis: self.get(key).map_or(Timestamp::ZERO, |it| it.timestamp),
-                ..Pending::new(since, owed)
+                follow_up: old.map(|old| old.follow_up).unwrap_or_default(),
+                basis: self.get(key).map_or(Timestamp::ZERO, |entry| entry.timestamp),
+                ..Pending::new(since, alerts)
             },
         };
         self.ledger.put(key, new);
@@ -243,7 +256,8 @@ impl NotificationLog {
 
     fn defer(&mut self, now: Timestamp, key: &Key, to: &str, pending: &[u64], outdated: &[u64]) {
         let mut all = self.deferred(key).to_vec();
-        let old = all.extract_if(.., |it| it.recipient == to).next().unwrap_or_default();
+        let old =
+            all.extract_if(.., |deferred| deferred.recipient == to).next().unwrap_or_default();
         all.push(Deferred {
             recipient: to.into(),
             pending: sorted([&old.pending, pending].concat()),
@@ -253,8 +267,10 @@ impl NotificationLog {
     }
 
     fn set_deferred(&mut self, now: Timestamp, key: &Key, mut deferred: Vec<Deferred>) {
-        deferred.retain(|it| !it.pending.is_empty() || !it.outdated.is_empty());
-        if let Some(mut entry) = self.get(key).filter(|it| it.notes().deferred != deferred).cloned()
+        deferred
+            .retain(|recipient| !recipient.pending.is_empty() || !recipient.outdated.is_empty());
+        if let Some(mut entry) =
+            self.get(key).filter(|entry| entry.notes().deferred != deferred).cloned()
         {
             entry.notes_mut().deferred = deferred;
             let expires_at = entry.expires_at.max(now + super::REVISION_LIFE_MIN);
@@ -266,7 +282,7 @@ impl NotificationLog {
 /// Returns `earlier` and the alerts whose state at the receiver a delivery would change.
 fn changed_by(plan: &Plan, entry: Option<&Notified>, earlier: &[u64]) -> Arc<[u64]> {
     let Some(entry) = entry else { return with(&plan.hashes.firing, earlier) };
-    let new = plan.hashes.firing.iter().filter(|it| !entry.fires(**it));
+    let new = plan.hashes.firing.iter().filter(|hash| !entry.fires(**hash));
     let resolves = |hash: &&u64| plan.integration.send_resolved && entry.fires(**hash);
     let changed: Vec<u64> =
         new.chain(plan.hashes.resolved.iter().filter(resolves)).copied().collect();

@@ -23,14 +23,19 @@ use crate::{
 /// file takes a minute or two to reach every pod. A longer time would cause more duplicates.
 const RELOAD_SPREAD_MAX: Duration = Duration::from_secs(5 * 60);
 
-/// A receiver, a kind of integration, and an index.
-type Position<'a> = (&'a str, &'a str, u32);
-
-fn position(key: &Key) -> Position<'_> {
-    (&key.receiver, &key.integration, key.index)
+/// The part of a log key that names an integration.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Position<'a> {
+    receiver: &'a str,
+    kind: &'a str,
+    index: u32,
 }
 
-/// The changes of a reload. An integration that was edited in place is none.
+fn position(key: &Key) -> Position<'_> {
+    Position { receiver: &key.receiver, kind: &key.integration, index: key.index }
+}
+
+/// The positions that a reload changes. An integration that was edited in place keeps its position.
 #[derive(Default)]
 struct Changes<'a> {
     /// The new index of each integration that has moved.
@@ -41,12 +46,13 @@ struct Changes<'a> {
 
 impl<'a> Changes<'a> {
     fn between(old: &'a Config, new: &'a Config) -> Self {
-        let before: BTreeMap<_, _> = old.receivers.iter().map(|it| (&it.name, it)).collect();
+        let before: BTreeMap<_, _> =
+            old.receivers.iter().map(|receiver| (&receiver.name, receiver)).collect();
         let mut changes = Self::default();
         for receiver in &new.receivers {
-            let before = before.get(&receiver.name).map(|it| old.as_written(it));
+            let before = before.get(&receiver.name).map(|receiver| old.as_written(receiver));
             let after = new.as_written(receiver);
-            if let Some(before) = before.filter(|it| *it != after) {
+            if let Some(before) = before.filter(|before| *before != after) {
                 changes.add(&receiver.name, before, after);
             }
         }
@@ -58,19 +64,25 @@ impl<'a> Changes<'a> {
         const SAME_SETTINGS: Relation = |a, b| a.kind == b.kind && a.http == b.http;
         const SAME_POSITION: Relation = |a, b| (a.name, a.index) == (b.name, b.index);
         const UNCHANGED: Relation = |a, b| SAME_POSITION(a, b) && SAME_SETTINGS(a, b);
-        let (mut old, mut new) = (old.to_vec(), new.to_vec());
+        let position =
+            |integration: &Integration, index| Position { receiver, kind: integration.name, index };
+        let mut old = old.to_vec();
+        let mut new = new.to_vec();
+        // Each pass pairs up old and new integrations, and leaves the rest to a weaker relation.
         for matches in [UNCHANGED, SAME_SETTINGS, SAME_POSITION] {
-            new.retain(|it| {
-                let Some(found) = old.iter().position(|old| matches(old, it)) else { return true };
+            new.retain(|integration| {
+                let Some(found) = old.iter().position(|old| matches(old, integration)) else {
+                    return true;
+                };
                 let from = old.remove(found).index;
-                if from != it.index {
-                    self.moved.insert((receiver, it.name, from), it.index);
-                    self.taken.insert((receiver, it.name, it.index));
+                if from != integration.index {
+                    self.moved.insert(position(integration, from), integration.index);
+                    self.taken.insert(position(integration, integration.index));
                 }
                 false
             });
         }
-        self.taken.extend(new.iter().map(|it| (receiver, it.name, it.index)));
+        self.taken.extend(new.iter().map(|added| position(added, added.index)));
     }
 
     fn destination(&self, key: &Key) -> Option<Key> {
@@ -78,14 +90,24 @@ impl<'a> Changes<'a> {
     }
 }
 
+/// A pending notification that follows its integration to another key.
+struct Move {
+    from: Key,
+    to: Key,
+    pending: Pending,
+    /// The alerts to mark as unconfirmed under the new key.
+    unconfirmed: Arc<[u64]>,
+}
+
 impl NotificationLog {
-    /// Moves owed alerts along with their integrations. The entries are shared and must move only
-    /// once, so only the first member moves those. `place` is this member's in a cluster, from 0.
+    /// Moves pending alerts along with their integrations. The entries are shared and must move
+    /// only once, so only the first member moves those. `cluster_position` counts from 0, and is
+    /// `None` without peers.
     pub(in crate::engine) fn follow_integrations(
         &mut self,
         now: Timestamp,
         (old, new): (&Config, &Config),
-        place: Option<usize>,
+        cluster_position: Option<usize>,
     ) {
         let changes = Changes::between(old, new);
         if changes.taken.is_empty() {
@@ -93,21 +115,27 @@ impl NotificationLog {
         }
         let moves: Vec<_> = self
             .all_pending()
-            .filter_map(|(key, it)| {
-                let to = changes.destination(key)?;
-                let doubtful = self.doubtful_after_move([key, &to], it);
-                Some((key.clone(), to, it.clone(), doubtful))
+            .filter_map(|(from, pending)| {
+                let to = changes.destination(from)?;
+                let unconfirmed = self.unconfirmed_after_move([from, &to], pending);
+                Some(Move { from: from.clone(), to, pending: pending.clone(), unconfirmed })
             })
             .collect();
-        moves.iter().for_each(|(from, ..)| self.apply(now, from, Cause::Decided(Arc::default())));
-        if place.is_none_or(|it| it == 0) {
+        // All old keys are cleared first, because one move's source can be another's destination.
+        for Move { from, .. } in &moves {
+            self.apply(now, from, Cause::Decided(Arc::default()));
+        }
+        if cluster_position.is_none_or(|position| position == 0) {
             self.move_entries(now, &changes);
         }
-        for (_, to, Pending { owed, since, .. }, doubtful) in moves {
-            self.mark_unconfirmed(now, &to, &doubtful);
-            self.forget_resolutions(now, &to, &owed);
-            self.apply(now, &to, Cause::Due(&owed, since));
-            if place.is_some() && !doubtful.is_empty() && old.integration(&to).is_some() {
+        for Move { to, pending, unconfirmed, .. } in moves {
+            self.mark_unconfirmed(now, &to, &unconfirmed);
+            self.forget_resolutions(now, &to, &pending.alerts);
+            self.apply(now, &to, Cause::Due(&pending.alerts, pending.since));
+            if cluster_position.is_some()
+                && !unconfirmed.is_empty()
+                && old.integration(&to).is_some()
+            {
                 self.apply(now, &to, Cause::Contested(now + RELOAD_SPREAD_MAX));
             }
         }
@@ -115,20 +143,22 @@ impl NotificationLog {
 
     /// Returns the alerts to mark as unconfirmed at an integration's new key: those of a request
     /// that was cut off, and the pending ones, since the entry may still be another integration's.
-    fn doubtful_after_move(&self, keys: [&Key; 2], pending: &Pending) -> Arc<[u64]> {
+    fn unconfirmed_after_move(&self, keys: [&Key; 2], pending: &Pending) -> Arc<[u64]> {
         // An alert that both entries have was delivered, whichever is the integration's own.
         let is_in_both =
-            |hash| keys.iter().all(|key| self.get(key).is_some_and(|it| it.fires(hash)));
-        let lacking = Vec::from_iter(pending.owed.iter().copied().filter(|it| !is_in_both(*it)));
+            |hash| keys.iter().all(|key| self.get(key).is_some_and(|entry| entry.fires(hash)));
+        let lacking =
+            Vec::from_iter(pending.alerts.iter().copied().filter(|hash| !is_in_both(*hash)));
         union(&lacking, &pending.sent)
     }
 
     /// Removes the resolutions of pending alerts from an entry. If they are another integration's,
     /// they would end pages that this one has never got.
     fn forget_resolutions(&mut self, now: Timestamp, key: &Key, pending: &[u64]) {
-        let has_any = |it: &&Notified| pending.iter().any(|hash| it.resolution(*hash).is_some());
+        let has_any =
+            |entry: &&Notified| pending.iter().any(|hash| entry.resolution(*hash).is_some());
         if let Some(mut entry) = self.get(key).filter(has_any).cloned() {
-            entry.notes_mut().resolutions.retain(|it| !has(pending, it.hash));
+            entry.notes_mut().resolutions.retain(|resolution| !has(pending, resolution.hash));
             let expires_at = entry.expires_at;
             self.renew(now, key, entry, expires_at);
         }
@@ -143,7 +173,9 @@ impl NotificationLog {
                     .entry(key.clone())
                     .or_insert_with(|| Notified::empty(entry.timestamp, entry.expires_at));
             }
-            entries.extend(changes.destination(key).map(|to| (to, entry.clone())));
+            if let Some(to) = changes.destination(key) {
+                entries.insert(to, entry.clone());
+            }
         }
         for (key, mut entry) in entries {
             // It must replace the entry of that position, and peers must not combine the two.
@@ -162,10 +194,11 @@ impl NotificationLog {
 fn postdate(entry: &mut Notified, at: Timestamp) {
     if at.since(entry.timestamp) >= SAME_WITHIN {
         let kept =
-            sorted(entry.open().filter_map(|it| Some((it, entry.last_fired(it)?))).collect());
-        let carried = entry.firing.iter().map(|it| (*it, entry.sent_at(*it))).collect();
+            sorted(entry.open().filter_map(|hash| Some((hash, entry.last_fired(hash)?))).collect());
+        let carried = entry.firing.iter().map(|hash| (*hash, entry.sent_at(*hash))).collect();
         let notes = entry.notes_mut();
-        (notes.kept, notes.carried) = (kept, carried);
+        notes.kept = kept;
+        notes.carried = carried;
     }
     entry.timestamp = entry.timestamp.max(at);
 }

@@ -7,7 +7,7 @@
 use alloc::{collections::BTreeMap, format, vec::Vec};
 use core::time::Duration;
 
-use super::{Doubt, NotificationLog};
+use super::{NotificationLog, Uncertainty};
 use crate::{
     alert,
     config::Config,
@@ -37,11 +37,11 @@ impl Refired {
     #[inline]
     pub(super) fn restore(&mut self, key: &Key, record: &Entry) -> bool {
         let rest = key.group_key.strip_prefix(PREFIX);
-        let Some((_, group_key)) = rest.and_then(|it| it.split_once('/')) else { return false };
+        let Some((_, group_key)) = rest.and_then(|rest| rest.split_once('/')) else { return false };
         let starts = self.starts.entry(Key { group_key: group_key.into(), ..key.clone() });
         let starts = starts.or_default();
         for &(hash, at) in &Notified::decode(record.clone()).notes().kept {
-            starts.entry(hash).and_modify(|it| *it = at.max(*it)).or_insert(at);
+            starts.entry(hash).and_modify(|start| *start = at.max(*start)).or_insert(at);
         }
         true
     }
@@ -81,7 +81,8 @@ impl NotificationLog {
         key: Key,
         mut new: Vec<(u64, Timestamp)>,
     ) -> Option<(Key, Entry)> {
-        let size = self.get(&key).map_or(0, |it| it.firing.len() + it.notes().unconfirmed.len());
+        let size =
+            self.get(&key).map_or(0, |entry| entry.firing.len() + entry.notes().unconfirmed.len());
         let starts = self.refired.starts.entry(key.clone()).or_default();
         // A record is named after its first alert, and must not replace one that is still needed.
         new.retain(|(hash, at)| starts.insert(*hash, *at).is_none());
@@ -90,7 +91,8 @@ impl NotificationLog {
             return None;
         }
         self.refired.due_at.get_or_insert(now.instant + WAIT_MAX);
-        let group_key = format!("{PREFIX}{:016x}/{}", new.first()?.0, key.group_key).into();
+        let (first_hash, _) = new.first()?;
+        let group_key = format!("{PREFIX}{:016x}/{}", first_hash, key.group_key).into();
         // It expires at once, so a version that does not know it drops it.
         let mut record = Notified::empty(now.wall, now.wall);
         record.notes_mut().kept = sorted(new);
@@ -111,7 +113,7 @@ impl NotificationLog {
         is_selected: impl Fn(&Key) -> bool,
     ) {
         if !self.refired.starts.is_empty() {
-            let keys = self.refired.starts.keys().filter(|it| is_selected(it));
+            let keys = self.refired.starts.keys().filter(|key| is_selected(key));
             for key in keys.cloned().collect::<Vec<_>>() {
                 self.mark_collected(now, &key);
             }
@@ -121,10 +123,15 @@ impl NotificationLog {
     fn mark_collected(&mut self, now: Timestamp, key: &Key) {
         if let Some((starts, entry)) = self.refired.starts.remove(key).zip(self.get(key)) {
             // A peer may have delivered the new firing since.
-            let earlier = starts.into_iter().filter(|it| fired_before(entry, it.0, it.1).is_some());
-            self.mark(now, key, &Vec::from_iter(earlier.map(|it| it.0)), Doubt::Firing);
+            let earlier = starts
+                .into_iter()
+                .filter(|&(hash, start)| fired_before(entry, hash, start).is_some());
+            let hashes = Vec::from_iter(earlier.map(|(hash, _)| hash));
+            self.mark(now, key, &hashes, Uncertainty::Firing);
         }
-        self.refired.due_at.take_if(|_| self.refired.starts.is_empty());
+        if self.refired.starts.is_empty() {
+            self.refired.due_at = None;
+        }
     }
 }
 

@@ -29,21 +29,24 @@ impl ReturnedEntries {
         old: &Config,
     ) -> Self {
         let mut groupings = BTreeMap::<_, Vec<_>>::new();
-        old.tree
-            .iter()
-            .for_each(|it| groupings.entry(&it.receiver).or_default().push(&it.group_by));
+        for route in old.tree.iter() {
+            groupings.entry(&route.receiver).or_default().push(&route.group_by);
+        }
         let is_new = |route: &&Route| {
-            groupings.get(&route.receiver).is_none_or(|it| !it.contains(&&route.group_by))
+            groupings.get(&route.receiver).is_none_or(|known| !known.contains(&&route.group_by))
         };
-        let receivers =
-            BTreeSet::from_iter(state.config.tree.iter().filter(is_new).map(|it| &it.receiver));
-        let all = log.entries.all().take_while(|_| !receivers.is_empty());
-        let own = all.filter(|(key, entry)| {
+        let receivers = BTreeSet::from_iter(
+            state.config.tree.iter().filter(is_new).map(|route| &route.receiver),
+        );
+        if receivers.is_empty() {
+            return Self::default();
+        }
+        let returned = log.entries.all().filter(|(key, entry)| {
             !entry.firing.is_empty()
                 && receivers.contains(&key.receiver)
-                && state.config.tree.routes_of(&key.group_key).any(|it| is_new(&it))
+                && state.config.tree.routes_of(&key.group_key).any(|route| is_new(&route))
         });
-        let keys = VecDeque::from_iter(own.map(|it| it.0.clone()));
+        let keys = VecDeque::from_iter(returned.map(|(key, _)| key.clone()));
         if keys.is_empty() {
             return Self::default();
         }
@@ -77,7 +80,8 @@ impl ReturnedEntries {
         log: &mut NotificationLog,
         count: usize,
     ) {
-        let (now, mut checked) = (state.now.wall, 0);
+        let now = state.now.wall;
+        let mut checked = 0;
         while checked < count
             && let Some(key) = self.keys.pop_front()
         {
@@ -86,9 +90,9 @@ impl ReturnedEntries {
                 // The alert may have changed since the index was built.
                 let current = self.alerts.get(hash).and_then(|id| state.alerts.get(*id));
                 self.resolved_at.get(hash) > Some(&entry.timestamp)
-                    || current.filter(|it| it.nflog_hash == *hash).is_none_or(|it| {
-                        it.alert.is_resolved(now)
-                            || firing::started_after(&it.alert, entry.timestamp)
+                    || current.filter(|stored| stored.nflog_hash == *hash).is_none_or(|stored| {
+                        stored.alert.is_resolved(now)
+                            || firing::started_after(&stored.alert, entry.timestamp)
                     })
             };
             checked += entry.firing.len();

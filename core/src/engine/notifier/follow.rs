@@ -1,401 +1,414 @@
-//! Follows messages after a service has accepted them: records them, [polls](polls) for their
-//! [receipts] and [replies], and ends them. Also sends the [notices] of acknowledgements and
-//! [handoffs].
-//!
-//! The records are shared, so every member can poll. The state here is lost at a restart.
+//! What follows a message that a service has accepted: polls for its receipts and replies, redials,
+//! and the notices of acknowledgements and handoffs.
 
-mod backoff;
-mod handoffs;
-mod inbox;
-mod notices;
-mod polls;
-pub(super) mod receipts;
-pub(super) mod replies;
-mod ringing;
+use alloc::{boxed::Box, sync::Arc, vec::Vec};
 
-use alloc::{collections::BTreeMap, format, sync::Arc, vec::Vec};
-use core::{cmp::Reverse, time::Duration};
-
-use self::{notices::Notices, polls::Polls};
-use super::Notifier;
+use super::{
+    Notifier,
+    components::{
+        messages::{
+            demands::{Demands, PolledMessage},
+            inbox,
+            polls::{PollRequest, describe_failure},
+            receipts::{self, FailedReceipt, PeerReceipts},
+            replies,
+            subject::Subject,
+            tracking::{self, Review, Tracked},
+        },
+        notices::acknowledged,
+    },
+    facts::{
+        messages::{current_keys, integration_of, known},
+        missed::ReceiptChange,
+        report::{Report, Undelivered},
+        verdict::Wait,
+    },
+};
 use crate::{
-    alert::firing::{self, End, Evidence, POST_SPREAD, Status},
+    client::Outcome,
     config::Config,
-    delivery::{DeliveryPurpose, Ids, Plan, SentMessage},
-    digest_key::SUMMARY_KEY,
-    engine::{
-        context::Context,
-        notification_log::{group_key, is_same_integration},
+    delivery::{Ids, Plan, Polled, Role, SentMessage},
+    engine::context::Context,
+    id::DeliveryId,
+    nflog::Key,
+    notify::{
+        Integration,
+        follow::{Findings, Query, Reference, Status},
     },
-    hash::{Fingerprint, xxh64, xxh64_seeded},
-    id::{AlertId, DeliveryId},
-    label::Labels,
-    nflog::{
-        Key,
-        hashes::{has, sorted},
-    },
-    notify::{Integration, Notification},
     on_call::{
-        message::{Message, MessageCopy, MessageId, Receipt, Replies},
+        Acknowledgement,
+        message::{Message, MessageId, Receipt, Replies},
         record::{Content, Id},
         store::Changed,
     },
-    time::{Instant, Timestamp, earliest},
+    time::{Instant, Now, earliest},
 };
 
-/// Maximum messages that are followed. The oldest ones beyond it end.
-const FOLLOWED_MAX: usize = 2000;
-
-/// Maximum followed messages of one group and integration, and of the alerts in them. Older
-/// messages end, except that the newest two always stay.
-const FOLLOWED_PER_GROUP_MAX: usize = 16;
-const FOLLOWED_ALERTS_PER_GROUP_MAX: usize = 1000;
-
-/// How long a receipt is awaited. Some carriers send none, so the message then counts as delivered.
-const RECEIPT_WAIT: Duration = Duration::from_secs(3600);
-
-/// How long Pushover repeats a message at most.
-const REPEATS_FOR: Duration = Duration::from_secs(3 * 3600);
-
-/// How long a message is kept, without polls, in case the end of its firings is revoked.
-const REVOCATION_WAIT: Duration = Duration::from_secs(15 * 60);
-
-/// The state of polls and notices.
-#[derive(Debug, Default)]
-pub(super) struct Following {
-    next_at: Option<Instant>,
-    polls: Polls,
-    notices: Notices,
-    handoffs: handoffs::Handoffs,
-    /// The reply codes of recent attempts, each with the hash of its notification and its expiry.
-    codes: BTreeMap<u32, (u64, Instant)>,
-    /// The messages whose receipts a peer has read, in their old and new versions.
-    merged: Vec<(MessageId, Arc<Message>, Option<Arc<Message>>)>,
-    /// Since when the reply to a message has waited for alerts that this member lacks.
-    postponed: BTreeMap<MessageId, Instant>,
-    /// The alerts that were just acknowledged.
-    acknowledged: Vec<u64>,
-}
-
-impl Following {
-    pub(super) const fn next_at(&self) -> Option<Instant> {
-        self.next_at
-    }
-
-    fn wake_at(&mut self, at: Instant) {
-        self.next_at = earliest(self.next_at, Some(at));
-    }
-}
-
+// The timer, and the events that set it.
 impl Notifier {
+    #[inline]
+    pub(in crate::engine) fn is_following_due(&self, now: Instant) -> bool {
+        self.follow_at.is_some_and(|at| at <= now) && !self.is_stopping
+    }
+
+    /// Applies the receipts of peers, and starts the redials, notices and polls that are due. Poll
+    /// afterwards.
+    #[cold]
+    pub(in crate::engine) fn follow(&mut self, cx: &mut Context<'_>, ids: &mut Ids) {
+        let now = cx.state.now.instant;
+        self.follow_at = None;
+        for receipts in core::mem::take(&mut self.peer_receipts) {
+            self.on_receipts(cx, receipts.change());
+        }
+        self.replies.close_acknowledged(cx);
+
+        for integration in self.phones.take_due_redials(cx, self.lead(cx)) {
+            self.submit_unanswered(cx, &integration);
+        }
+        self.follow_by(self.phones.next_redial_at());
+
+        if let Some(acknowledgement) = self.announcements.take_due(cx) {
+            self.announce(cx, &acknowledgement);
+        }
+        self.follow_by(self.announcements.next_at().map(|at| at.max(now)));
+
+        for notice in self.handoffs.take_due(cx, self.position(cx), &self.external_url) {
+            self.notices.open(&mut self.deliveries, notice);
+        }
+        self.follow_by(self.handoffs.next_at());
+
+        if let Some(round) = self.polls.take_round(now) {
+            self.run_round(cx, ids, round);
+        }
+        self.follow_by(self.polls.next_at());
+    }
+
+    /// Has [`follow`](Self::follow) called by a time, if there is one.
+    pub(super) fn follow_by(&mut self, at: Option<Instant>) {
+        self.follow_at = earliest(self.follow_at, at);
+    }
+
     /// Continues with the restored records.
     pub(in crate::engine) fn resume_following(&mut self, cx: &Context<'_>) {
         if !cx.records.messages().is_empty() {
             self.schedule_round(cx.state.now);
         }
-        cx.records.acknowledgements().iter().for_each(|it| self.schedule_notices(cx, it, false));
-    }
-
-    /// Applies a new configuration, which may have a working token or another person on call.
-    pub(in crate::engine) fn configure_following(&mut self, now: Instant, config: &Config) {
-        self.following.polls.backoff.forget_refusals();
-        self.check_handoffs(now, config);
+        for acknowledgement in cx.records.acknowledgements().iter() {
+            let at = self.announcements.schedule(cx, acknowledgement, false, self.peer_timeout);
+            self.follow_by(at);
+        }
     }
 
     /// Schedules the work that follows from a changed record.
     pub(in crate::engine) fn on_record(&mut self, cx: &Context<'_>, changed: &Changed) {
-        let (now, Some(record)) = (cx.state.now, cx.records.get(&changed.id)) else { return };
-        match (&changed.id, &changed.old, &record.content) {
-            (Id::Message(id), old, Content::Message(new)) => {
+        let now = cx.state.now;
+        let Some(record) = cx.records.get(&changed.id) else { return };
+        // This member shares the changes that it makes itself.
+        let is_own = changed.is_shared;
+        match (&changed.id, &record.content) {
+            (Id::Message(id), Content::Message(new)) => {
                 self.schedule_round(now);
-                let sent = new.as_ref().filter(|_| old.is_none() && !changed.is_shared);
-                if let Some(it) =
-                    sent.and_then(|it| integration_of(cx.state.config, it)?.kind.follower())
-                {
-                    self.following.polls.backoff.on_accepted(now.instant, hash_of(&it.account()));
-                }
-                // A returning member takes older failures from the notification log.
-                if let Some(Content::Message(Some(old))) = old
-                    && old.awaits_receipt()
-                    && !changed.is_shared
-                    && now.wall.since(record.timestamp) < self.peer_timeout
-                {
-                    self.following.merged.push((*id, old.clone(), new.clone()));
-                    self.following.wake_at(now.instant);
+                // A member that returns takes older failures from the notification log.
+                let is_recent = now.wall.since(record.timestamp) < self.peer_timeout;
+                if !is_own {
+                    self.on_peer_message(cx, *id, changed.old.as_ref(), new.as_ref(), is_recent);
                 }
             }
-            (Id::Override(_), ..) => {
+            (Id::Override(_), _) => {
                 self.fallbacks.on_override(now.instant);
                 self.check_handoffs(now.instant, cx.state.config);
             }
-            (Id::Handoff(_), ..) if !changed.is_shared => {
-                self.check_handoffs(now.instant, cx.state.config);
-            }
-            (_, None, Content::Acknowledgement(new)) => {
-                self.schedule_notices(cx, new, changed.is_shared);
+            (Id::Handoff(_), _) if !is_own => self.check_handoffs(now.instant, cx.state.config),
+            (_, Content::Acknowledgement(new)) if changed.old.is_none() => {
+                let at = self.announcements.schedule(cx, new, is_own, self.peer_timeout);
+                self.follow_by(at);
                 if !cx.records.messages().is_empty() {
-                    self.following.acknowledged.extend(&*new.alerts);
-                    self.following.wake_at(now.instant);
+                    self.replies.on_acknowledged(&new.alerts);
+                    self.follow_by(Some(now.instant));
                 }
             }
             _ => {}
         }
     }
 
-    #[inline]
-    pub(in crate::engine) fn is_following_due(&self, now: Instant) -> bool {
-        self.following.next_at.is_some_and(|at| at <= now) && !self.is_stopping
-    }
-
-    /// Starts the polls, notices and redials that are due. Poll afterwards.
-    #[cold]
-    pub(in crate::engine) fn follow(&mut self, cx: &mut Context<'_>, ids: &mut Ids) {
-        self.following.next_at = None;
-        for (id, old, new) in core::mem::take(&mut self.following.merged) {
-            self.on_receipts(cx, id, &old, new.as_deref(), true);
+    /// Takes a message that a peer has sent, or whose receipts it may have read.
+    fn on_peer_message(
+        &mut self,
+        cx: &Context<'_>,
+        id: MessageId,
+        old: Option<&Content>,
+        new: Option<&Arc<Message>>,
+        is_recent: bool,
+    ) {
+        let now = cx.state.now.instant;
+        match old {
+            None => {
+                if let Some(sender) = new.and_then(|new| integration_of(cx.state.config, new)) {
+                    self.polls.on_accepted(now, sender);
+                }
+            }
+            Some(Content::Message(Some(old))) if old.awaits_receipt() && is_recent => {
+                self.peer_receipts.push(PeerReceipts { id, old: old.clone(), new: new.cloned() });
+                self.follow_by(Some(now));
+            }
+            Some(_) => {}
         }
-        let acknowledged = sorted(core::mem::take(&mut self.following.acknowledged));
-        replies::close_acknowledged(cx, &acknowledged);
-        self.redial(cx);
-        self.await_redials();
-        self.send_notices(cx);
-        self.send_handoffs(cx);
-        self.run_round(cx, ids);
     }
 
-    pub(super) fn await_redials(&mut self) {
-        self.following.next_at = earliest(self.following.next_at, self.limits.redials.next_at());
+    pub(super) fn check_handoffs(&mut self, now: Instant, config: &Config) {
+        let at = self.handoffs.on_change(now, config);
+        self.follow_by(at);
     }
 
-    /// Records the messages of an attempt, if there is a reason to follow them.
+    /// Opens the notices of an acknowledgement.
+    fn announce(&mut self, cx: &mut Context<'_>, acknowledgement: &Acknowledgement) {
+        let digests = self.fallbacks.used_keys(cx);
+        let is_in_first_attempt =
+            |key: &Key| self.open.get(key).is_some_and(|open| open.failed_at.is_none());
+        let informed = acknowledged::informed(cx, acknowledgement, &digests, is_in_first_attempt);
+        for notice in acknowledged::notices(cx, acknowledgement, informed, &self.external_url) {
+            self.notices.open(&mut self.deliveries, notice);
+        }
+    }
+}
+
+// Messages and polls.
+impl Notifier {
+    /// Returns the code with which a person can reply to a notification, if it needs one.
+    pub(super) fn reply_code(&mut self, cx: &Context<'_>, plan: &Plan) -> Option<Arc<str>> {
+        let code = self.replies.reserve_code(cx, plan)?;
+        // A round ends the reservation.
+        self.schedule_round(cx.state.now);
+        Some(code)
+    }
+
+    /// Tracks the messages of an attempt, if there is a reason to.
     #[cold]
-    pub(super) fn on_sent(&mut self, cx: &mut Context<'_>, id: DeliveryId, sent: SentMessage) {
-        let (now, plan, key) = (cx.state.now, &sent.plan, &sent.plan.log_key);
+    pub(super) fn on_sent(&mut self, cx: &mut Context<'_>, id: DeliveryId, sent: &SentMessage) {
+        let now = cx.state.now;
+        let plan = &sent.plan;
         let Some(follower) = plan.integration.kind.follower() else { return };
-        self.following.polls.backoff.on_accepted(now.instant, hash_of(&follower.account()));
-        let can = follower.abilities();
-        let takes_replies = can.replies && cx.state.config.takes_replies(&key.receiver);
-        if plan.errand == DeliveryPurpose::Test && !self.is_handoff(id) {
-            if !self.is_stopping && self.tests.await_polls(now.instant, id, &sent, takes_replies) {
-                self.schedule_round(now);
+        self.polls.on_accepted(now.instant, &plan.integration);
+        match sent.role {
+            Role::Group | Role::Digest | Role::Summary | Role::Handoff => {
+                let messages = tracking::record(cx, sent);
+                if cx.state.config.queues_calls(&plan.log_key) {
+                    for call in messages {
+                        self.phones.on_placed(now.instant, call);
+                    }
+                }
             }
-            return;
-        }
-        let sent_as_firing = plan.notification.alerts.iter().filter(|it| !it.resolved);
-        let (firing, mut ended): (Vec<_>, Vec<_>) = sent_as_firing.partition(|copy| {
-            let stored = cx.state.alerts.find_hashed(copy.fingerprint, copy.hash);
-            stored.is_some_and(|it| !cx.state.alert(it).alert.is_resolved(now.wall))
-        });
-        // No reply covers an alert that has ended, but a failed receipt undoes its delivery too.
-        ended.retain(|_| can.receipts && plan.errand != DeliveryPurpose::Test);
-        let alerts = firing.iter().chain(&ended).map(|it| (it.hash, it.fingerprint.0));
-        let alerts = sorted(alerts.collect());
-        let covers_until = firing.iter().map(|it| it.alert.starts_at.at).fold(plan.as_of, Ord::max);
-        // An alert that has resolved during the request ends like any other, with a flush.
-        ended.retain(|copy| {
-            let stored = cx.state.find(copy).map(|it| &cx.state.alert(it).alert);
-            stored.and_then(|it| End::of(it, now.wall)).is_none_or(|it| it.seen_at < plan.as_of)
-        });
-        // The numbers of an SMS share a code. Other messages are answered one by one, and an edited
-        // one may have a reaction already.
-        let new = sent.references.chunks(if can.receipts { usize::MAX } else { 1 });
-        let edited = sent.edits.chunks(1).map(|it| (it, Replies::Unchecked));
-        for (references, awaited) in new.map(|it| (it, Replies::Awaited)).chain(edited) {
-            let replies = match takes_replies {
-                _ if firing.is_empty() => Replies::Closed,
-                true => awaited,
-                false if can.cancels => Replies::Ignored,
-                false => Replies::Closed,
-            };
-            if replies == Replies::Closed && !can.receipts {
-                continue;
+            Role::ReceiverTest if !self.is_stopping => {
+                let takes_replies = follower.abilities().replies
+                    && cx.state.config.takes_replies(&plan.log_key.receiver);
+                if self.tests.await_polls(now.instant, id, sent, takes_replies) {
+                    self.schedule_round(now);
+                }
             }
-            let hash = xxh64(format!("{key} {:?} {references:?}", plan.as_of).as_bytes());
-            let receipt = || if can.receipts { Receipt::Awaited } else { Receipt::Unknown };
-            let copies = references.iter().cloned();
-            let message = Message {
-                key: key.clone(),
-                origin: hash_of(&follower.origin()),
-                as_of: plan.as_of,
-                pending_since: pending_since(cx, plan),
-                covers_until,
-                alerts: alerts.clone(),
-                is_follow_up: sent.is_follow_up,
-                copies: copies
-                    .map(|it| MessageCopy { id: it.id, to: it.to, receipt: receipt() })
-                    .collect(),
-                replies,
-            };
-            let id = MessageId::new(sent.code.unwrap_or(0), hash);
-            cx.records.write_message(now.wall, id, Some(message));
-            if cx.state.config.queues_calls(key) {
-                self.limits.calls.placed.insert(id, now.instant);
-            }
-            let end = Evidence::Ended(End::new(now.wall, now.wall, firing::Cause::Resolved));
-            for copy in &ended {
-                cx.records.update_messages(now.wall, copy.hash, end, |_, it, _| it == id);
-            }
+            Role::ReceiverTest | Role::Notice | Role::Poll => {}
         }
     }
 
-    /// Ends the messages that need nothing more, and those beyond the limits. Returns the others,
-    /// newest first, each with whether it is the newest of its group.
-    fn review(&mut self, cx: &mut Context<'_>) -> Vec<(MessageId, Arc<Message>, bool)> {
-        let now = cx.state.now.wall;
-        let mut all: Vec<_> =
-            cx.records.messages().iter().map(|(id, it)| (id, it.clone())).collect();
-        all.sort_by_key(|(_, it)| Reverse(it.as_of));
-        let (mut open, mut sizes) = (Vec::new(), BTreeMap::<_, (usize, usize, Timestamp)>::new());
-        for (id, mut message) in all {
-            if message.awaits_receipt() && now.since(message.as_of) > RECEIPT_WAIT {
+    fn schedule_round(&mut self, now: Now) {
+        self.polls.schedule_round(now);
+        self.follow_by(self.polls.next_at());
+    }
+
+    /// Finds the polls that are needed in a round, and starts them.
+    fn run_round(&mut self, cx: &mut Context<'_>, ids: &mut Ids, round: u64) {
+        let now = cx.state.now;
+        let calls = self.tests.expire_polls(now.instant);
+        self.report_tests(calls);
+        let mut demands = Demands::new(cx, round);
+        for (plan, query) in self.tests.awaited_polls() {
+            demands.add_test(plan, query.clone());
+        }
+        // Until then, a peer may know that a reply was used, or that its firing has ended.
+        if cx.is_synced {
+            for tracked in self.review_messages(cx) {
+                let is_in_progress = self.phones.is_in_progress(tracked.id);
+                self.polls.add_demands(cx, &mut demands, &tracked, is_in_progress);
+            }
+        }
+        let has_demands = !demands.is_empty();
+        self.replies.sweep(cx);
+        self.polls.start_round(cx, &mut self.deliveries, ids, demands);
+        self.reports.extend(self.polls.take_recoveries());
+        let is_busy = has_demands || !self.polls.is_idle() || self.replies.has_codes();
+        if is_busy || !cx.records.messages().is_empty() {
+            self.schedule_round(now);
+        }
+    }
+
+    /// Gives up on overdue receipts, ends the messages that need nothing more, and returns the
+    /// others, newest first.
+    fn review_messages(&mut self, cx: &mut Context<'_>) -> Vec<Tracked> {
+        let mut review = Review::default();
+        for (id, mut message) in tracking::newest_first(cx) {
+            if tracking::is_receipt_overdue(&message, cx.state.now.wall) {
                 self.set_receipt(cx, id, None, &Receipt::Unknown);
                 message = cx.records.messages().get(id).cloned().unwrap_or(message);
             }
-            // The retries to a dead number must not displace a message that can be answered.
-            let is_lost = message.failed().count() == message.copies.len();
-            let (count, alerts, newest) =
-                sizes.entry((message.key.clone(), is_lost)).or_insert((0, 0, message.as_of));
-            // A later summary is about other alerts.
-            let fits = *message.key.group_key == *SUMMARY_KEY
-                || *count < FOLLOWED_PER_GROUP_MAX && *alerts < FOLLOWED_ALERTS_PER_GROUP_MAX;
-            if (fits || *count < 2) && open.len() < FOLLOWED_MAX && !is_over(cx, id, &message) {
-                (*count, *alerts) = (*count + 1, *alerts + message.alerts.len());
-                let is_newest = message.as_of == *newest;
-                open.push((id, message, is_newest));
-            } else {
-                cx.records.write_message(now, id, None);
+            review.add(cx, id, message);
+        }
+        review.tracked
+    }
+
+    /// Applies the result of a poll.
+    #[cold]
+    pub(super) fn on_polled(
+        &mut self,
+        cx: &mut Context<'_>,
+        ids: &mut Ids,
+        id: DeliveryId,
+        polled: Polled,
+    ) {
+        let Some(request) = self.polls.take(id) else { return };
+        let Polled { findings, outcome } = &polled;
+        let error = describe_failure(&request.subject.query, outcome);
+        let is_refused = matches!(outcome, Outcome::Fail { .. });
+        let is_own = |integration: &Integration, query: &Query| {
+            Subject::new(integration, query.clone()).as_ref() == Some(&request.subject)
+        };
+        let calls = self.tests.on_polled(is_own, &findings.status, error.as_deref(), is_refused);
+        self.report_tests(calls);
+        self.apply_findings(cx, &request, findings, error.is_none());
+        self.reports.extend(self.polls.on_result(cx.state.now.instant, request, polled));
+        self.reports.extend(self.polls.take_recoveries());
+        self.polls.start_serial(cx, &mut self.deliveries, ids);
+    }
+
+    /// Passes the findings of a poll to its messages. `is_complete` says that it has read all.
+    fn apply_findings(
+        &mut self,
+        cx: &mut Context<'_>,
+        PollRequest { subject, demand }: &PollRequest,
+        findings: &Findings,
+        is_complete: bool,
+    ) {
+        if subject.query == Query::Inbox && !demand.messages.is_empty() {
+            let reports = inbox::read(&mut self.replies, cx, subject.origin, &findings.replies);
+            return self.reports.extend(reports);
+        }
+        for &PolledMessage { id, replies: before } in &demand.messages {
+            match (&subject.query, &findings.status) {
+                // Under a limit, the next call waits for the end of this one.
+                (Query::Receipt(_), Status::Answered) if !cx.state.config.limits.is_empty() => {
+                    self.phones.on_in_progress(cx.state.now.instant, id);
+                }
+                (Query::Receipt(copy), Status::Answered | Status::Delivered) => {
+                    self.set_receipt(cx, id, Some(copy), &Receipt::Delivered);
+                }
+                (Query::Receipt(copy), Status::Failed(error)) => {
+                    self.set_receipt(cx, id, Some(copy), &Receipt::Failed(error.clone()));
+                }
+                (Query::Receipt(_), _) => {}
+                (_, Status::Gone) => replies::advance(cx, id, Replies::Closed),
+                (Query::Replies(_), _) => {
+                    let reactions = &findings.replies;
+                    let reports = self.replies.on_reactions(cx, id, before, reactions, is_complete);
+                    self.reports.extend(reports);
+                }
+                (Query::Cancel(_) | Query::Inbox, _) => {}
             }
         }
-        open
     }
+}
 
-    /// Builds a notification of some alerts, as the templates of a key's integration would see it.
-    fn notification_of(&self, cx: &mut Context<'_>, key: &Key, alerts: &[AlertId]) -> Notification {
-        let config = cx.state.config;
-        let group = alerts.first().and_then(|id| {
-            let entry = cx.state.alert(*id);
-            let mut routes = entry.routes.iter().map(|it| config.tree.route(*it));
-            let route = routes.find(|it| group_key(it, entry) == key.group_key)?;
-            let labels = entry.alert.labels.clone();
-            cx.state.groups.find(route, &labels)
-        });
-        let group = group.and_then(|id| cx.state.groups.get(id));
-        Notification {
-            receiver: key.receiver.clone(),
-            group_key: key.group_key.clone(),
-            group_labels: group.map_or_else(Labels::empty, |it| it.labels.clone()),
-            route_labels: group.map_or_else(Labels::empty, |it| it.route_labels.clone()),
-            alerts: cx.state.copy(alerts),
-            external_url: self.external_url.clone(),
-            tick: cx.state.now.wall,
-            flush: 0,
+// Receipts.
+impl Notifier {
+    /// Records the receipt of one copy of a message, or of all.
+    fn set_receipt(
+        &mut self,
+        cx: &mut Context<'_>,
+        id: MessageId,
+        copy: Option<&Reference>,
+        receipt: &Receipt,
+    ) {
+        let Some(old) = cx.records.messages().get(id).cloned() else { return };
+        if let Some(new) = receipts::with_receipt(&old, copy, receipt) {
+            self.on_receipts(
+                cx,
+                ReceiptChange { id, old: &old, new: Some(&new), is_from_peer: false },
+            );
+            cx.records.write_message(cx.state.now.wall, id, Some(new));
         }
     }
-}
 
-/// Returns since when the alerts of a plan have been pending. Those of a summary are pending under
-/// the keys of their groups.
-fn pending_since(cx: &Context<'_>, plan: &Plan) -> Timestamp {
-    if *plan.log_key.group_key != *SUMMARY_KEY {
-        return cx.log.pending(&plan.log_key).map_or(plan.as_of, |it| it.since);
+    /// Acts on the receipts in which two versions of a message differ.
+    fn on_receipts(&mut self, cx: &mut Context<'_>, change: ReceiptChange<'_>) {
+        let ReceiptChange { id, old, new, is_from_peer } = change;
+        let Some(integration) = integration_of(cx.state.config, old) else { return };
+        let key = Key { index: integration.index, ..old.key.clone() };
+        let next_redial = self.phones.on_receipts(cx, integration, &key, change, self.lead(cx));
+        self.follow_by(next_redial);
+        if new.is_none_or(|new| !new.awaits_receipt() && new.failed().next().is_none()) {
+            self.reports.push_back(receipts::health_report(&key, None));
+        }
+        let Some(new) = new else { return };
+        let mut lost_at = new.has_reached_nobody().then_some(new.as_of);
+        for (copy, _) in new.copies.iter().zip(&old.copies).filter(|(new, old)| new != old) {
+            let Receipt::Failed(error) = &copy.receipt else { continue };
+            let alerts = Vec::from_iter(known(cx, new));
+            let is_digest = self.fallbacks.is_digest(&key);
+            let by_key = current_keys(cx, alerts.iter().copied(), &key, is_digest);
+            self.reports.push_back(receipts::health_report(&key, Some(error)));
+            self.reports.push_back(Report::Undelivered(Box::new(Undelivered {
+                key: key.clone(),
+                group_keys: by_key.keys().map(|key| key.group_key.clone()).collect(),
+                alerts: cx.state.copy(&alerts),
+                error: error.clone(),
+                is_from_peer,
+                lost_at: lost_at.take(),
+            })));
+            let failure = FailedReceipt::new(cx, id, new, &copy.to, is_from_peer);
+            for (key, alerts) in by_key {
+                if !failure.is_superseded(cx, &key) {
+                    self.on_missed(cx, &failure, &key, alerts);
+                }
+            }
+        }
     }
-    let members = cx.log.all_pending().filter(|(key, it)| {
-        is_same_integration(key, &plan.log_key)
-            && it.owed.iter().any(|hash| has(&plan.hashes.firing, *hash))
-    });
-    members.map(|(_, it)| it.since).fold(plan.as_of, Ord::min)
-}
 
-fn is_over(cx: &Context<'_>, id: MessageId, message: &Message) -> bool {
-    let (now, acknowledgement) = (cx.state.now.wall, id.acknowledgement());
-    if cx.records.get(&Id::Message(id)).is_none_or(|it| it.expires_at <= now) {
-        return true;
+    /// Applies a failed receipt to those `alerts` of its message that are under one key now.
+    fn on_missed(
+        &mut self,
+        cx: &mut Context<'_>,
+        failure: &FailedReceipt<'_>,
+        key: &Key,
+        alerts: Vec<u64>,
+    ) {
+        let pages = failure.undo(cx, key, alerts);
+        let delivery = self.open.delivery(key);
+        if let Some(id) = delivery {
+            self.treat_as_redial(id, failure.message);
+        }
+        if pages.is_empty() {
+            return;
+        }
+        // A peer's digest can have alerts that are not in this member's yet.
+        self.fallbacks.include(cx.state.now.instant, key, &pages);
+        if let Some(id) = delivery {
+            // A delivery that retries or waits for the phone is decided again within seconds, and
+            // must not repeat the missed page that soon. After a peer's call, it is this member's
+            // own turn instead, whoever has read the receipt.
+            let open = &self.open[id];
+            let waits_for_own_call =
+                open.wait == Some(Wait::Call) && self.phones.has_placed(failure.id);
+            if open.failures > 0 || waits_for_own_call {
+                self.phones.on_missed(id, failure.number, &pages, cx.log.backlog(key));
+            }
+        }
+        failure.make_pending(cx, key, &pages);
     }
-    let has_ended = |hash| {
-        let end = cx.records.acknowledgements().end_by_id(&acknowledgement, hash);
-        end.is_some_and(|it| {
-            it.status == Status::Sent || it.holds() && now.since(it.seen_at) > REVOCATION_WAIT
-        })
-    };
-    let repeats = is_repeating(cx.state.config, message, now);
-    let is_needed = repeats
-        || message.replies <= Replies::Awaited
-        || message.failed().next().is_some()
-        // A late reply is reported with the alerts of its message.
-        || id.code() != 0 && now.since(message.as_of) < inbox::REPORTED_FOR
-        || cx.records.acknowledgements().get(&acknowledgement).is_some_and(|it| now < it.ends_at);
-    !(message.awaits_receipt()
-        || repeats && !ringing::is_canceled_with_group(cx, message)
-        || is_needed && !message.alerts.iter().all(|it| has_ended(it.0)))
-}
 
-/// Returns whether the service may still be repeating a message.
-fn is_repeating(config: &Config, message: &Message, now: Timestamp) -> bool {
-    let follower = integration_of(config, message).and_then(|it| it.kind.follower());
-    message.replies != Replies::Closed
-        && now.since(message.as_of) < REPEATS_FOR
-        && follower.is_some_and(|it| it.abilities().cancels)
-}
-
-/// Returns the integration that has sent a message. A reload may have moved or removed it.
-pub(super) fn integration_of<'a>(
-    config: &'a Config,
-    message: &Message,
-) -> Option<&'a Arc<Integration>> {
-    let same = config.receiver(&message.key.receiver)?.integrations.iter().filter(|it| {
-        *it.name == *message.key.integration
-            && it.kind.follower().is_some_and(|it| hash_of(&it.origin()) == message.origin)
-    });
-    same.min_by_key(|it| it.index != message.key.index)
-}
-
-/// Returns the alerts of a message that this member knows, firing or not.
-fn known(cx: &Context<'_>, message: &Message) -> impl Iterator<Item = AlertId> {
-    message.alerts.iter().filter_map(|it| cx.state.alerts.find_hashed(Fingerprint(it.1), it.0))
-}
-
-/// Returns the alerts of a message that are [`still_firing`], and that nobody has acknowledged.
-pub(super) fn unanswered(
-    cx: &Context<'_>,
-    id: MessageId,
-    message: &Message,
-) -> impl Iterator<Item = AlertId> {
-    still_firing(cx, id, message).filter(|it| !is_acknowledged(cx, cx.state.alert(*it).nflog_hash))
-}
-
-/// Returns the alerts that are still in the firing that a message has reported.
-fn still_firing(
-    cx: &Context<'_>,
-    id: MessageId,
-    message: &Message,
-) -> impl Iterator<Item = AlertId> {
-    let acknowledgement = id.acknowledgement();
-    let spread = if cx.has_peers() { POST_SPREAD } else { Duration::ZERO };
-    known(cx, message).filter(move |it| {
-        let entry = cx.state.alert(*it);
-        let covers_until = || cx.records.covers_until(id, message, entry.nflog_hash);
-        !entry.alert.is_resolved(cx.state.now.wall)
-            && (firing::started_by(entry, message.covers_until + spread)
-                || firing::started_by(entry, covers_until() + spread))
-            && !has_ended(cx, &acknowledgement, entry.nflog_hash)
-    })
-}
-
-/// Returns whether one alert of a message fires, and no flush has found it resolved since.
-pub(super) fn fires_still(cx: &Context<'_>, id: MessageId, message: &Message, hash: u64) -> bool {
-    let alert = message.fingerprint(hash).and_then(|it| cx.state.alerts.find_hashed(it, hash));
-    alert.is_some_and(|it| !cx.state.alert(it).alert.is_resolved(cx.state.now.wall))
-        && !has_ended(cx, &id.acknowledgement(), hash)
-}
-
-fn has_ended(cx: &Context<'_>, acknowledgement: &Arc<str>, hash: u64) -> bool {
-    cx.records.acknowledgements().end_by_id(acknowledgement, hash).is_some_and(|it| it.holds())
-}
-
-pub(super) fn is_acknowledged(cx: &Context<'_>, hash: u64) -> bool {
-    cx.records.acknowledgements().covers(hash, cx.state.now.wall)
-}
-
-fn hash_of(parts: &[&str]) -> u64 {
-    parts.iter().fold(0, |hash, part| xxh64_seeded(part.as_bytes(), hash))
+    /// Makes a redial of a group's delivery that waits for this member's turn with the alerts of a
+    /// peer's message. Without the failed receipt, it would have sent nothing.
+    fn treat_as_redial(&mut self, id: DeliveryId, message: &Message) {
+        let Some(plan) = self.deliveries.plan(id) else { return };
+        let open = &mut self.open[id];
+        if open.group.is_some() && self.deliveries.attempts(id) == 0 {
+            open.is_redial |= receipts::only_repeats(plan, message);
+        }
+    }
 }

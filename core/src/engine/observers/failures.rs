@@ -26,11 +26,14 @@ use crate::{
 /// Returns the warning about an attempt that will be retried.
 pub(super) fn retry_warning(
     cx: &ObserverContext<'_>,
-    it: &Attempted,
+    attempt: &Attempted,
     cause: Cause,
 ) -> Option<Event> {
-    let (receiver, integration) = (it.receiver.clone(), integration_name(&it.integration));
-    let (group_key, attempts, err) = (it.group_key.clone(), it.attempt, it.retried.clone()?);
+    let receiver = attempt.receiver.clone();
+    let integration = integration_name(&attempt.integration);
+    let group_key = attempt.group_key.clone();
+    let attempts = attempt.attempt;
+    let err = attempt.retried.clone()?;
     if !takes_details(cx) {
         return Some(Event::NotifyAttemptFailed {
             receiver,
@@ -40,24 +43,38 @@ pub(super) fn retry_warning(
             err,
         });
     }
-    let reason = reason_of(it.integration.name, cause, &err).into();
+    let reason = reason_of(attempt.integration.name, cause, &err).into();
     Some(Event::AttemptFailed { receiver, integration, group_key, attempts, err, reason })
 }
 
 /// Logs a delivery that has failed. If it is part of a flush, the group's error follows at its end.
-pub(super) fn log_delivery(cx: &ObserverContext<'_>, it: &Finished, mut log: impl FnMut(Event)) {
-    let (End::Failed { cause, error, .. }, Some(err)) = (&it.end, it.failure()) else { return };
-    let (key, alerts) = (&it.plan.log_key, it.plan.notification.alerts.len());
-    of_integration(cx, key, *cause, error).into_iter().for_each(&mut log);
-    if it.plan.flight == NO_FLUSH {
-        log(of_group(cx, &it.plan.notification.group_key, &key.receiver, alerts, err));
+pub(super) fn log_delivery(
+    cx: &ObserverContext<'_>,
+    finished: &Finished,
+    mut log: impl FnMut(Event),
+) {
+    let End::Failed { cause, error, .. } = &finished.end else { return };
+    let Some(err) = finished.failure() else { return };
+    let key = &finished.plan.log_key;
+    let alerts = finished.plan.notification.alerts.len();
+    if let Some(event) = of_integration(cx, key, *cause, error) {
+        log(event);
+    }
+    if finished.plan.flight == NO_FLUSH {
+        log(of_group(cx, &finished.plan.notification.group_key, &key.receiver, alerts, err));
     }
 }
 
 /// Logs a failed receipt.
-pub(super) fn log_receipt(cx: &ObserverContext<'_>, it: &Undelivered, mut log: impl FnMut(Event)) {
-    let Undelivered { key, error, alerts, .. } = it;
-    of_integration(cx, key, Cause::Other, error).into_iter().for_each(&mut log);
+pub(super) fn log_receipt(
+    cx: &ObserverContext<'_>,
+    undelivered: &Undelivered,
+    mut log: impl FnMut(Event),
+) {
+    let Undelivered { key, error, alerts, .. } = undelivered;
+    if let Some(event) = of_integration(cx, key, Cause::Other, error) {
+        log(event);
+    }
     let err = format!("{}/{}: {error}", key.receiver, integration_id_of(key));
     log(of_group(cx, &key.group_key, &key.receiver, alerts.len(), err));
 }
@@ -65,9 +82,10 @@ pub(super) fn log_receipt(cx: &ObserverContext<'_>, it: &Undelivered, mut log: i
 /// Returns the error of a flush, under the receiver that has failed first. That may be a step's.
 pub(super) fn of_flush(cx: &ObserverContext<'_>, group: &Group, flush: &FlushInProgress) -> Event {
     let err = flush.errors.join("\n");
-    // The released type has room only for the texts of `Finished::failure`.
+    // `FlushInProgress` is released and has no field for the receiver, so the name is parsed out of
+    // the text of `Finished::failure`.
     let integration = err.split_once("]: notify retry ").map(|(integration, _)| integration);
-    let receiver = match integration.and_then(|it| it.rsplit_once('/')) {
+    let receiver = match integration.and_then(|name| name.rsplit_once('/')) {
         Some((receiver, _)) => receiver.into(),
         None => cx.config.tree.route(group.route).receiver.clone(),
     };
@@ -81,10 +99,12 @@ fn of_group(
     alerts: usize,
     err: String,
 ) -> Event {
-    let (group_key, num_alerts) = (group_key.clone(), alerts as u64);
-    match takes_details(cx) {
-        true => Event::GroupFailed { group_key, num_alerts, err, receiver: receiver.clone() },
-        false => Event::NotifyFailed { group_key, num_alerts, err },
+    let group_key = group_key.clone();
+    let num_alerts = alerts as u64;
+    if takes_details(cx) {
+        Event::GroupFailed { group_key, num_alerts, err, receiver: receiver.clone() }
+    } else {
+        Event::NotifyFailed { group_key, num_alerts, err }
     }
 }
 

@@ -15,7 +15,11 @@ use thiserror::Error;
 use crate::{
     cli::Settings,
     config::{Config, keep_extensions},
-    engine::{Output, PartResult, WhatIf, Work, effects::Effects, history::History},
+    engine::{
+        Output, PartResult, WhatIf, Work,
+        effects::Effects,
+        history::{History, StoredFile},
+    },
     history::detail::mark_live,
     id::{CallId, ReadId, Requester, WorkId},
     request::{RequestError, Response, WhatIfRequest},
@@ -46,7 +50,7 @@ enum Phase {
     #[default]
     None,
     /// A history file is being read; the queue has the files that are not read yet.
-    Reading(ReadId, Box<WhatIf>, VecDeque<(String, Arc<str>)>),
+    Reading(ReadId, Box<WhatIf>, VecDeque<StoredFile>),
     /// The job is running, with this completed fraction.
     Working(WorkId, f64),
     Ended(Result<Arc<Comparison>, String>),
@@ -113,7 +117,7 @@ impl WhatIfs {
     ) {
         let reply = match request {
             WhatIfRequest::Begin { config, since } => {
-                match self.begin(now, (config, since), history, settings, fx) {
+                match self.begin(now, config, since, history, settings, fx) {
                     Ok(()) => {
                         self.caller = Some(call);
                         return;
@@ -137,7 +141,8 @@ impl WhatIfs {
     fn begin(
         &mut self,
         now: Now,
-        (config, since): (String, Duration),
+        config: String,
+        since: Duration,
         history: Option<&History>,
         settings: &Arc<Settings>,
         fx: &mut Effects,
@@ -150,17 +155,16 @@ impl WhatIfs {
             return Err(BeginError::HistoryDisabled);
         };
         let files = history.files_since(since);
-        let bytes: u64 = files.iter().map(|(_, _, bytes)| bytes).sum();
+        let bytes: u64 = files.iter().map(|file| file.bytes).sum();
         if bytes > WHAT_IF_BYTES_MAX {
             return Err(BeginError::TooLarge { bytes });
         }
-        let files: VecDeque<(String, Arc<str>)> =
-            files.into_iter().map(|(name, path, _)| (name, path)).collect();
-        let (settings, until) = (settings.clone(), now.wall);
+        let settings = settings.clone();
+        let until = now.wall;
         let job = WhatIf { files: Vec::new(), config, since, until, settings };
         self.number += 1;
         self.began = Some(now.instant);
-        self.read_next(Box::new(job), files, Some(history), fx);
+        self.read_next(Box::new(job), files.into(), Some(history), fx);
         Ok(())
     }
 
@@ -168,13 +172,13 @@ impl WhatIfs {
     fn read_next(
         &mut self,
         mut job: Box<WhatIf>,
-        files: VecDeque<(String, Arc<str>)>,
+        files: VecDeque<StoredFile>,
         history: Option<&History>,
         fx: &mut Effects,
     ) {
-        if let Some((_, path)) = files.front() {
+        if let Some(file) = files.front() {
             let id = ReadId::of(Requester::WhatIf, fx.ids().read.next());
-            fx.push(Output::Read(id, path.clone()));
+            fx.push(Output::Read(id, file.path.clone()));
             self.phase = Phase::Reading(id, job, files);
         } else {
             if history.is_some_and(History::is_recording) {
@@ -195,8 +199,10 @@ impl WhatIfs {
         match core::mem::take(&mut self.phase) {
             Phase::Reading(reading, mut job, mut files) if reading == id => {
                 // A file that retention has just removed can be skipped.
-                if let (Some((name, _)), Ok(bytes)) = (files.pop_front(), content) {
-                    job.files.push((name, bytes));
+                if let Some(file) = files.pop_front()
+                    && let Ok(bytes) = content
+                {
+                    job.files.push((file.name, bytes));
                 }
                 self.read_next(job, files, history, fx);
             }

@@ -24,7 +24,7 @@ pub(in crate::engine) fn create(
     records: &mut OnCallStore,
 ) -> Result<Acknowledgement, AcknowledgementError> {
     let id = state.next_id();
-    store(now, (id, draft), state.alerts().iter().map(|(_, it)| it), state.config(), records)
+    store(now, (id, draft), state.alerts().iter().map(|(_, entry)| entry), state.config(), records)
 }
 
 /// Acknowledges those of `alerts` that match and fire now, under a given ID.
@@ -36,7 +36,8 @@ pub(in crate::engine) fn store<'a>(
     records: &mut OnCallStore,
 ) -> Result<Acknowledgement, AcknowledgementError> {
     let all = records.acknowledgements();
-    if all.iter().filter(|it| all.is_active(it, now)).count() >= ACKNOWLEDGEMENTS_MAX {
+    let active = all.iter().filter(|acknowledgement| all.is_active(acknowledgement, now));
+    if active.count() >= ACKNOWLEDGEMENTS_MAX {
         return Err(AcknowledgementError::TooMany);
     }
     let new = draft.accept(now, &config.extensions().acknowledgements, alerts, id)?;
@@ -58,12 +59,17 @@ pub(in crate::engine) fn expire(
         return Ok(None);
     }
     let all = records.acknowledgements();
-    let mut open = ended.alerts.to_vec();
-    open.retain(|it| all.end(&ended, *it).is_none_or(|end| !end.holds()));
-    if let Some(own) = only.filter(|own| !open.iter().all(|it| has(own, *it))) {
-        open.retain(|it| has(own, *it));
-        open.iter().for_each(|it| records.release(now, *it, &ended.id));
-        return Ok((!open.is_empty()).then_some(ended));
+    let mut covered = ended.alerts.to_vec();
+    covered.retain(|hash| all.end(&ended, *hash).is_none_or(|end| !end.holds()));
+    // The acknowledgement also covers other alerts, for which it stays active.
+    if let Some(selected) = only
+        && !covered.iter().all(|hash| has(selected, *hash))
+    {
+        covered.retain(|hash| has(selected, *hash));
+        for &hash in &covered {
+            records.release(now, hash, &ended.id);
+        }
+        return Ok((!covered.is_empty()).then_some(ended));
     }
     ended.ends_at = now;
     records.write_acknowledgement(now, &ended, Duration::ZERO);

@@ -75,6 +75,27 @@ pub(super) enum Occasion {
 /// The alerts of a group, ascending, for one receiver.
 pub(in crate::engine) type Selection<'c> = (&'c Receiver, Vec<AlertId>);
 
+/// One evaluation of a group's escalations.
+struct Evaluation<'a> {
+    config: &'a Config,
+    group: GroupId,
+    group_key: &'a Arc<str>,
+    /// The group's flush, or at a timer its preview.
+    flush: &'a Flush<'a>,
+    occasion: Occasion,
+    /// Whether the route's own receiver is an `on_call` receiver.
+    is_on_call: bool,
+}
+
+/// The steps of a group that need attention, now or later.
+#[derive(Default)]
+struct Steps {
+    /// When the next step falls due.
+    next_at: Option<Timestamp>,
+    /// At a timer, the receivers of the steps that are due and unsent.
+    overdue: Vec<Arc<str>>,
+}
+
 impl Escalator {
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let at = earliest(self.timers.next_at(), self.recheck_at)?;
@@ -84,7 +105,8 @@ impl Escalator {
     /// Checks all groups at the next timeout.
     pub(super) fn recheck(&mut self, now: Instant, config: &Config) {
         if config.extensions().has_steps() {
-            (self.recheck_at, self.rechecked) = (Some(now), Rechecked::All);
+            self.recheck_at = Some(now);
+            self.rechecked = Rechecked::All;
         }
     }
 
@@ -123,20 +145,29 @@ impl Escalator {
 
     /// Makes the timers of the groups due whose steps may have moved.
     fn wake_rechecked(&mut self, state: &mut StateRef<'_>) {
-        let (now, config) = (state.now.instant, state.config);
+        let now = state.now.instant;
+        let config = state.config;
         let escalating = |id| {
-            Some(config.tree.route(id)).filter(|it| config.extensions().escalates(&it.receiver))
+            let route = config.tree.route(id);
+            config.extensions().escalates(&route.receiver).then_some(route)
         };
         let Rechecked::Alerts(moved) = take(&mut self.rechecked) else {
-            let groups = state.groups.iter().filter(|(_, it)| escalating(it.route).is_some());
-            return groups.for_each(|(id, _)| self.timers.set(id, now));
+            for (id, group) in state.groups.iter() {
+                if escalating(group.route).is_some() {
+                    self.timers.set(id, now);
+                }
+            }
+            return;
         };
         let mut groups = BTreeSet::new();
-        for (_, alert) in state.alerts.iter().filter(|(_, it)| moved.contains(&it.nflog_hash)) {
+        for (_, alert) in state.alerts.iter().filter(|(_, alert)| moved.contains(&alert.nflog_hash))
+        {
             let routes = alert.routes.iter().copied().filter_map(escalating);
-            groups.extend(routes.filter_map(|it| state.groups.find(it, &alert.alert.labels)));
+            groups.extend(routes.filter_map(|route| state.groups.find(route, &alert.alert.labels)));
         }
-        groups.into_iter().for_each(|id| self.timers.set(id, now));
+        for id in groups {
+            self.timers.set(id, now);
+        }
     }
 
     /// Updates the counts of a group whose alerts have passed the muting stages, and sets its
@@ -146,110 +177,47 @@ impl Escalator {
         &mut self,
         cx: &mut Context<'_>,
         config: &'c Config,
-        (id, flush): (GroupId, &Flush<'_>),
+        id: GroupId,
+        flush: &Flush<'_>,
         occasion: Occasion,
     ) -> Vec<Selection<'c>> {
-        let state = &cx.state;
-        let (now, source) = (state.now, &flush.route.receiver);
-        let Some(group_key) = state.groups.get(id).map(|it| it.key.clone()) else {
+        let Some(group_key) = &cx.state.groups.get(id).map(|group| group.key.clone()) else {
             return Vec::new();
         };
-        let (mut next, mut overdue) = (None, Vec::new());
-        let entries = if cx.has_peers() {
-            first_entries(cx.log, config, source, &group_key)
-        } else {
-            Vec::new()
-        };
+        let source = &flush.route.receiver;
         let extensions = config.extensions();
         let is_on_call = extensions.schedules.target(source).is_some();
-        let flushed =
-            state.groups.get(id).filter(|_| cx.has_peers() && state.groups.has_flushed(id));
-        let flushed_at = flushed
-            .map(|it| now.wall + it.next_flush.since(now.instant) - flush.route.group_interval);
-        for &member in state.members(id) {
-            let alert = state.alert(member);
-            if alert.alert.is_resolved(now.wall)
-                || !is_on_call && cx.schedule().configured(source, &alert.alert).next().is_none()
-            {
-                continue;
-            }
-            let is_muted = flush.alerts.binary_search(&member).is_err();
-            end_if_resolved(now.wall, cx.records, source, alert, &entries);
-            // Only a flush makes a notification due. A receiver that is not paged again by a flap
-            // has had its own.
-            let may_start = occasion == Occasion::Flush
-                || !is_on_call
-                    && state.groups.has_flushed(id)
-                    && follows_acknowledged_firing(cx.records, now.wall, source, alert);
-            // After a freeze the tick is old, and the first receiver still needs its time to react.
-            let start = may_start.then(|| flush.tick.max(now.wall - POST_SPREAD)).or_else(|| {
-                let last =
-                    flushed_at.filter(|at| was_stopped_late(cx.records, *at, source, alert))?;
-                // A firing can be posted for the first time long after its start.
-                let has_it = |key| {
-                    cx.log.may_be_firing(&key, alert.nflog_hash)
-                        || cx.log.is_pending(&key, alert.nflog_hash)
-                };
-                let was_found = alert.alert.updated_at <= last
-                    || alert.alert.starts_at.at >= state.downtime.resumed_at()
-                        && cx.log.alert_keys(config, alert).any(has_it);
-                let found_by = alert.alert.starts_at.at + flush.route.group_interval;
-                was_found.then(|| last.min(found_by).max(state.downtime.resumed_at()))
-            });
-            // The peers would adopt its count, and the next firing would escalate early.
-            let start = start.filter(|_| !is_obsolete(now.wall, alert, &entries));
-            update_count(state, cx.records, flush, alert, is_muted, start);
-        }
-        if extensions.steps.escalations(source).iter().any(|it| it.is_per_group) {
-            share_in_group(state, cx.records, flush);
-        }
-        for alert in firing(state, flush) {
-            for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
-                let is_missing = |key: Key| is_unsent(cx, &key, alert.nflog_hash, step.due_at);
-                if step.due_at > now.wall {
-                    next = earliest(next, Some(step.due_at));
-                } else if occasion == Occasion::Timer
-                    && !step.is_first()
-                    && !overdue.contains(&step.receiver)
-                    && config
-                        .receiver(&step.receiver)
-                        .is_some_and(|it| it.log_keys(group_key.clone()).any(is_missing))
-                {
-                    overdue.push(step.receiver);
-                }
-            }
-        }
+        let evaluation = Evaluation { config, group: id, group_key, flush, occasion, is_on_call };
+        evaluation.update_counts(cx);
+
+        let mut steps = evaluation.find_steps(cx);
         let named = match occasion {
             Occasion::Flush => extensions.steps.named(source),
-            Occasion::Timer => &overdue,
+            Occasion::Timer => &steps.overdue,
         };
         let mut channels = Vec::new();
         if !extensions.schedules.is_empty() {
-            next = earliest(next, add_channels(cx, (&group_key, flush), occasion, &mut channels));
-            channels.retain(|it| !named.contains(it));
+            let next_handoff = add_channels(cx, group_key, flush, occasion, &mut channels);
+            steps.next_at = earliest(steps.next_at, next_handoff);
+            channels.retain(|channel| !named.contains(channel));
         }
-        // The steps of alerts from consecutive posts fall due moments apart, and are sent together.
-        let pause = if overdue.is_empty() { Duration::ZERO } else { state.groups.pause(id) };
-        let next = next.map(|at| now.instant + at.since(now.wall).max(pause));
-        // The end of the warm-up flushes a group, but not during its `group_wait`.
-        let is_overdue = occasion == Occasion::Timer && overdue.len() + channels.len() > 0;
-        let release =
-            (is_overdue && !state.groups.has_flushed(id)).then(|| held_until(state, flush));
-        match earliest(next, release.flatten()) {
+
+        match evaluation.next_timer(&cx.state, &steps, &channels) {
             Some(at) => self.timers.set(id, at),
             None => drop(self.timers.clear(id)),
         }
+        // A person's first notification needs a count, which only a flush after the hold can start.
         if is_on_call
             && occasion == Occasion::Flush
-            && let Some(at) = held_until(state, flush)
+            && let Some(at) = held_until(&cx.state, flush)
         {
             cx.state.groups.schedule_flush(id, at);
         }
-        let receivers = named.iter().chain(&channels).filter_map(|name| config.receiver(name));
+
         let mut selections = Vec::new();
-        for it in receivers {
-            if !cx.is_left_to_twin(id, &it.name) {
-                selections.push((it, select(cx, id, it, flush.tick)));
+        for receiver in named.iter().chain(&channels).filter_map(|name| config.receiver(name)) {
+            if !cx.is_left_to_twin(id, &receiver.name) {
+                selections.push((receiver, select(cx, id, receiver, flush.tick)));
             }
         }
         selections
@@ -263,20 +231,24 @@ impl Escalator {
         id: AlertId,
         at: Timestamp,
     ) {
-        let (now, config) = (state.now, state.config);
+        let now = state.now;
+        let config = state.config;
         let alert = state.alerts.get(id).expect("the caller has seen it");
-        for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
+        for route in alert.routes.iter().map(|route| config.tree.route(*route)) {
             let source = &route.receiver;
-            if config.extensions().escalates(source)
-                && !alert.alert.is_resolved(now.wall)
-                && let Some(old) = records.count(source, alert.nflog_hash)
+            if !config.extensions().escalates(source) || alert.alert.is_resolved(now.wall) {
+                continue;
+            }
+            if let Some(old) = records.count(source, alert.nflog_hash)
                 && old.since.unwrap_or(old.not_before) < at
                 && let Some(group) = state.groups.find(route, &alert.alert.labels)
             {
                 // If the alert may have ended, its next flush decides whether a count starts.
-                let is_current = old.since.is_some()
-                    || !alert.restored.is_unconfirmed
-                        && old.end.is_none_or(|it| it.at < old.not_before);
+                let may_have_ended = || {
+                    alert.restored.is_unconfirmed
+                        || old.end.is_some_and(|end| end.at >= old.not_before)
+                };
+                let is_current = old.since.is_some() || !may_have_ended();
                 // After a freeze, the first receiver still needs its time to react.
                 let since = if now.wall.since(at) > POST_SPREAD { now.wall } else { at };
                 let count = if is_current { old.muted(at).started(since) } else { old.muted(at) };
@@ -288,15 +260,16 @@ impl Escalator {
 
     /// Checks the groups of an alert, except those whose first flush will do so.
     pub(super) fn check_groups(&mut self, state: &mut StateRef<'_>, id: AlertId) {
-        let (now, config) = (state.now, state.config);
+        let now = state.now;
+        let config = state.config;
         let alert = state.alerts.get(id).expect("it was just posted");
-        for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
+        for route in alert.routes.iter().map(|route| config.tree.route(*route)) {
             if config.extensions().escalates(&route.receiver)
                 && let Some(group) = state.groups.find(route, &alert.alert.labels)
                 && state.groups.has_flushed(group)
             {
-                let turn = state.groups.pace(group, now.instant);
-                self.timers.set(group, self.timers.get(group).map_or(turn, |at| at.min(turn)));
+                let paced = state.groups.pace(group, now.instant);
+                self.timers.set(group, self.timers.get(group).map_or(paced, |at| at.min(paced)));
             }
         }
     }
@@ -307,11 +280,158 @@ impl Escalator {
     }
 }
 
-/// Returns whether a timer is to submit a step. After a failed receipt that is left to the next
-/// flush, or each reload and each later step would ring the phone again.
+impl Evaluation<'_> {
+    /// Starts, stops and shares the counts of the group's firing alerts.
+    fn update_counts(&self, cx: &mut Context<'_>) {
+        let state = &cx.state;
+        let now = state.now.wall;
+        let source = &self.flush.route.receiver;
+        let mut entries = Vec::new();
+        let mut flushed_at = None;
+        // Both serve only to catch up with the ends that peers have seen.
+        if cx.has_peers() {
+            entries = first_entries(cx.log, self.config, source, self.group_key);
+            flushed_at = self.last_flush(state);
+        }
+        for &member in state.members(self.group) {
+            let alert = state.alert(member);
+            let has_steps = || {
+                self.is_on_call || cx.schedule().configured(source, &alert.alert).next().is_some()
+            };
+            if alert.alert.is_resolved(now) || !has_steps() {
+                continue;
+            }
+            let is_muted = self.flush.alerts.binary_search(&member).is_err();
+            end_if_resolved(now, cx.records, source, alert, &entries);
+            let mut start = self.count_start(cx, alert, flushed_at);
+            // The peers would adopt the count of a firing that is over, and the next firing would
+            // escalate early.
+            if start.is_some() && is_obsolete(now, alert, &entries) {
+                start = None;
+            }
+            update_count(state, cx.records, self.flush, alert, is_muted, start);
+        }
+        let escalations = self.config.extensions().steps.escalations(source);
+        if escalations.iter().any(|escalation| escalation.is_per_group) {
+            share_in_group(state, cx.records, self.flush);
+        }
+    }
+
+    /// Returns the time of the group's last tick, if it has flushed.
+    fn last_flush(&self, state: &StateRef<'_>) -> Option<Timestamp> {
+        let group = state.groups.get(self.group)?;
+        if !state.groups.has_flushed(self.group) {
+            return None;
+        }
+        let next_flush = state.now.wall + group.next_flush.since(state.now.instant);
+        Some(next_flush - self.flush.route.group_interval)
+    }
+
+    /// Returns the start for a new count of an alert, or `None` if none may start now. `flushed_at`
+    /// is the group's [last flush](Self::last_flush) in a cluster.
+    fn count_start(
+        &self,
+        cx: &Context<'_>,
+        alert: &alert::Entry,
+        flushed_at: Option<Timestamp>,
+    ) -> Option<Timestamp> {
+        let now = cx.state.now.wall;
+        let source = &self.flush.route.receiver;
+        // A count starts when a notification is due, and only a flush makes one due. The exception
+        // is an acknowledged alert that flaps: its receiver has got no resolution and is not paged
+        // again, so it already has its notification.
+        let is_already_notified = || {
+            !self.is_on_call
+                && cx.state.groups.has_flushed(self.group)
+                && follows_acknowledged_firing(cx.records, now, source, alert)
+        };
+        if self.occasion == Occasion::Flush || is_already_notified() {
+            // After a freeze the tick is old, and the first receiver still needs its time to react.
+            return Some(self.flush.tick.max(now - POST_SPREAD));
+        }
+        let flushed_at = flushed_at?;
+        if !was_stopped_late(cx.records, flushed_at, source, alert) {
+            return None;
+        }
+        self.found_at(cx, alert, flushed_at)
+    }
+
+    /// Returns by when a flush had found the current firing of an alert, if one has. The group last
+    /// flushed at `flushed_at`.
+    fn found_at(
+        &self,
+        cx: &Context<'_>,
+        alert: &alert::Entry,
+        flushed_at: Timestamp,
+    ) -> Option<Timestamp> {
+        let starts_at = alert.alert.starts_at.at;
+        let resumed_at = cx.state.downtime.resumed_at();
+        // A firing can be posted for the first time long after its start. So if its last post came
+        // after the flush, only the log can show that a flush has found it.
+        let is_logged = |key| {
+            cx.log.may_be_firing(&key, alert.nflog_hash)
+                || cx.log.backlog(&key).has_page(alert.nflog_hash)
+        };
+        let was_found = alert.alert.updated_at <= flushed_at
+            || (starts_at >= resumed_at && cx.log.alert_keys(self.config, alert).any(is_logged));
+        let found_by = starts_at + self.flush.route.group_interval;
+        was_found.then(|| flushed_at.min(found_by).max(resumed_at))
+    }
+
+    /// Returns the next and the overdue steps of the group's unmuted firing alerts.
+    fn find_steps(&self, cx: &Context<'_>) -> Steps {
+        let source = &self.flush.route.receiver;
+        let mut steps = Steps::default();
+        for alert in firing(&cx.state, self.flush) {
+            for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
+                if step.due_at > cx.state.now.wall {
+                    steps.next_at = earliest(steps.next_at, Some(step.due_at));
+                    continue;
+                }
+                if self.occasion == Occasion::Flush || step.is_first() {
+                    continue;
+                }
+                let is_missing = |key: Key| is_unsent(cx, &key, alert.nflog_hash, step.due_at);
+                if !steps.overdue.contains(&step.receiver)
+                    && let Some(receiver) = self.config.receiver(&step.receiver)
+                    && receiver.log_keys(self.group_key.clone()).any(is_missing)
+                {
+                    steps.overdue.push(step.receiver);
+                }
+            }
+        }
+        steps
+    }
+
+    /// Returns when the group is to be evaluated again. `channels` are from [`add_channels`].
+    fn next_timer(
+        &self,
+        state: &StateRef<'_>,
+        steps: &Steps,
+        channels: &[Arc<str>],
+    ) -> Option<Instant> {
+        let now = state.now;
+        // The steps of alerts from consecutive posts fall due moments apart, and are sent together.
+        let pause =
+            if steps.overdue.is_empty() { Duration::ZERO } else { state.groups.pause(self.group) };
+        let next = steps.next_at.map(|at| now.instant + at.since(now.wall).max(pause));
+        let is_overdue =
+            self.occasion == Occasion::Timer && (!steps.overdue.is_empty() || !channels.is_empty());
+        // The end of the warm-up flushes a group, but not during its `group_wait`. Then the timer
+        // has to send the overdue steps that the warm-up holds.
+        if is_overdue && !state.groups.has_flushed(self.group) {
+            return earliest(next, held_until(state, self.flush));
+        }
+        next
+    }
+}
+
+/// Returns whether a timer is to submit a step. A step whose receipt has failed is left to the next
+/// flush; otherwise each reload and each later step would ring the phone again.
 fn is_unsent(cx: &Context<'_>, key: &Key, hash: u64, due_at: Timestamp) -> bool {
     let was_missed = || {
-        has(cx.log.owed(key), hash) && cx.lost_messages(key, hash).any(|(_, it)| it.as_of >= due_at)
+        has(cx.log.pending_alerts(key), hash)
+            && cx.lost_messages(key, hash).any(|(_, message)| message.as_of >= due_at)
     };
     !is_delivered(cx.log.get(key), hash, due_at) && !was_missed()
 }
@@ -325,14 +445,14 @@ fn firing<'a>(
         .alerts
         .iter()
         .map(|id| state.alert(*id))
-        .filter(|it| !it.alert.is_resolved(state.now.wall))
+        .filter(|entry| !entry.alert.is_resolved(state.now.wall))
 }
 
 /// Returns when the warm-up first releases an alert whose count or page it holds.
 fn held_until(state: &StateRef<'_>, flush: &Flush<'_>) -> Option<Instant> {
-    let ends = firing(state, flush).filter_map(|it| match state.hold(it)? {
+    let ends = firing(state, flush).filter_map(|entry| match state.hold(entry)? {
         Hold::Muted => Some(state.downtime.awaits_posts_until()),
-        Hold::WarmUp => Some(state.downtime.warm_up_ends_for(&it.alert)),
+        Hold::WarmUp => Some(state.downtime.warm_up_ends_for(&entry.alert)),
         Hold::Stale => None,
     });
     ends.min()
@@ -342,36 +462,41 @@ fn held_until(state: &StateRef<'_>, flush: &Flush<'_>) -> Option<Instant> {
 /// predecessors, and at a timer those that a step is overdue for. Returns the next handoff.
 fn add_channels(
     cx: &Context<'_>,
-    (group_key, flush): (&Arc<str>, &Flush<'_>),
+    group_key: &Arc<str>,
+    flush: &Flush<'_>,
     occasion: Occasion,
     channels: &mut Vec<Arc<str>>,
 ) -> Option<Timestamp> {
-    let (config, schedule, source) = (cx.state.config, cx.schedule(), &flush.route.receiver);
-    let (roster, receivers) = (schedule.roster(), schedule.on_call_receivers(source));
-    let selected = receivers.iter().flat_map(|it| roster.selected(it, schedule.now));
+    let config = cx.state.config;
+    let schedule = cx.schedule();
+    let source = &flush.route.receiver;
+    let roster = schedule.roster();
+    let receivers = schedule.on_call_receivers(source);
+    let selected = receivers.iter().flat_map(|receiver| roster.selected(receiver, schedule.now));
     let is_overdue = |key: Key| {
         let entry = cx.log.get(&key);
         let recipient =
             schedule.recipient(Some(source), &key.receiver, entry.map(Notified::first_sent_at));
-        firing(&cx.state, flush).any(|it| {
-            let due = cx.last_due((source, &recipient), it.nflog_hash, &it.alert);
-            due.is_some_and(|(at, _)| is_unsent(cx, &key, it.nflog_hash, at))
+        firing(&cx.state, flush).any(|alert| {
+            let due = cx.last_due((source, &recipient), alert.nflog_hash, &alert.alert);
+            due.is_some_and(|(at, _)| is_unsent(cx, &key, alert.nflog_hash, at))
         })
     };
     match occasion {
         Occasion::Flush => {
             let earlier = cx.log.used_channels(config, source, group_key);
-            channels.extend(selected.chain(earlier).filter(|it| *it != source).cloned());
+            channels.extend(selected.chain(earlier).filter(|channel| *channel != source).cloned());
         }
         Occasion::Timer => {
-            let all = selected.filter_map(|it| config.receiver(it));
-            let overdue = all.filter(|it| it.log_keys(group_key.clone()).any(is_overdue));
-            channels.extend(overdue.map(|it| it.name.clone()));
+            let all = selected.filter_map(|name| config.receiver(name));
+            let overdue =
+                all.filter(|receiver| receiver.log_keys(group_key.clone()).any(is_overdue));
+            channels.extend(overdue.map(|receiver| receiver.name.clone()));
         }
     }
     channels.sort_unstable();
     channels.dedup();
-    receivers.iter().filter_map(|it| roster.next_selection(it, schedule.now)).min()
+    receivers.iter().filter_map(|receiver| roster.next_selection(receiver, schedule.now)).min()
 }
 
 /// Returns the unmuted alerts of a group for one of its receivers. The receiver of a step gets
@@ -382,27 +507,33 @@ pub(in crate::engine) fn select(
     receiver: &Receiver,
     tick: Timestamp,
 ) -> Vec<AlertId> {
-    let (now, config, schedule) = (cx.state.now.wall, cx.state.config, cx.schedule());
+    let now = cx.state.now.wall;
+    let config = cx.state.config;
+    let schedule = cx.schedule();
     let Some(group) = cx.state.groups.get(id) else { return Vec::new() };
-    let (route, group_key) = (config.tree.route(group.route), group.key.clone());
+    let route = config.tree.route(group.route);
+    let group_key = group.key.clone();
     let logged: Vec<_> = receiver
         .log_keys(group_key.clone())
-        .map(|it| (cx.log.get(&it), cx.log.owed(&it)))
+        .map(|key| (cx.log.get(&key), cx.log.pending_alerts(&key)))
         .collect();
     let recipient = schedule.recipient(Some(&route.receiver), &receiver.name, None);
     let is_selected = |id: &AlertId| {
         let alert::Entry { alert, nflog_hash: hash, .. } = cx.state.alert(*id);
-        logged
-            .iter()
-            .any(|(entry, owed)| entry.is_some_and(|it| it.awaits(*hash)) || has(owed, *hash))
-            || !alert.is_resolved(now)
+        let has_or_awaits = logged.iter().any(|(entry, pending)| {
+            entry.is_some_and(|entry| entry.awaits(*hash)) || has(pending, *hash)
+        });
+        let is_due = || {
+            !alert.is_resolved(now)
                 && cx.last_due((&route.receiver, &recipient), *hash, alert).is_some()
+        };
+        has_or_awaits || is_due()
     };
     let mut alerts = group.members.to_vec();
     if receiver.name != route.receiver {
         alerts.retain(is_selected);
         if receiver.resolve_muted {
-            withdraw_muted(cx, (&group_key, receiver), route, tick, &alerts);
+            withdraw_muted(cx, &group_key, receiver, route, tick, &alerts);
         }
     }
     dispatcher::mute(&mut cx.state, cx.log, (&group_key, Some(receiver)), route, tick, alerts)
@@ -414,7 +545,8 @@ pub(in crate::engine) fn select(
 #[cold]
 fn withdraw_muted(
     cx: &mut Context<'_>,
-    (group_key, receiver): (&Arc<str>, &Receiver),
+    group_key: &Arc<str>,
+    receiver: &Receiver,
     route: &Route,
     tick: Timestamp,
     alerts: &[AlertId],
@@ -423,8 +555,8 @@ fn withdraw_muted(
     let resolved = alerts.iter().copied().filter(|id| cx.state.alert(*id).alert.is_resolved(now));
     let resolved = resolved.collect();
     let marks = cx.state.mute(route, tick, resolved, Vec::new()).marks;
-    let muted = marks.iter().filter(|it| it.1 == alert::Mark::Suppressed);
-    let hashes = sorted(muted.map(|it| cx.state.alert(it.0).nflog_hash).collect());
+    let muted = marks.iter().filter(|(_, mark)| *mark == alert::Mark::Suppressed);
+    let hashes = sorted(muted.map(|(id, _)| cx.state.alert(*id).nflog_hash).collect());
     for key in receiver.log_keys(group_key.clone()) {
         cx.log.apply(now, &key, Cause::Withdrawn(&hashes));
     }

@@ -40,9 +40,9 @@ fn update_pages(
     evidence: Evidence,
     misses: &Range<Timestamp>,
 ) {
-    records.update_messages(now, hash, evidence, |_, _, it| !misses.contains(&it.as_of));
-    records.update_counts(now, hash, evidence, |_, _, it| {
-        !it.since.is_some_and(|at| misses.contains(&at))
+    records.update_messages(now, hash, evidence, |_, _, message| !misses.contains(&message.as_of));
+    records.update_counts(now, hash, evidence, |_, _, count| {
+        !count.since.is_some_and(|at| misses.contains(&at))
     });
 }
 
@@ -53,19 +53,20 @@ pub(in crate::engine) fn on_posted(
     update: &Update,
     start: Option<Timestamp>,
 ) -> bool {
-    let (now, entry, records) = (cx.state.now.wall, cx.state.alert(update.id), &mut *cx.records);
-    let (hash, unpublished) = (entry.nflog_hash, records.unpublished());
+    let now = cx.state.now.wall;
+    let entry = cx.state.alert(update.id);
+    let records = &mut *cx.records;
+    let hash = entry.nflog_hash;
+    let unpublished = records.unpublished();
     let (end, misses) = match update.transition {
         Transition::New => {
             // A peer that has stayed knows how the firings ended that began in the meantime.
             let since = cx.state.downtime.resumed_at();
-            let have_stayed = cx
-                .cluster
-                .is_some_and(|it| it.have_stayed(cx.state.now.instant.before(now.since(since))));
-            (
-                End::before(&entry.alert, since),
-                if have_stayed { since..Timestamp::MAX } else { NOTHING },
-            )
+            let have_stayed = cx.cluster.is_some_and(|cluster| {
+                cluster.have_stayed(cx.state.now.instant.before(now.since(since)))
+            });
+            let misses = if have_stayed { since..Timestamp::MAX } else { NOTHING };
+            (End::before(&entry.alert, since), misses)
         }
         Transition::Refired(end) => (Some(end), NOTHING),
         Transition::Renewed | Transition::Resolved(_) => (None, NOTHING),
@@ -73,12 +74,15 @@ pub(in crate::engine) fn on_posted(
     if let Some(evidence) = end.map(|end| Evidence::Refired(end, start)) {
         let was_acknowledged = records.acknowledgements().covers(hash, now);
         records.update_acknowledgements(now, hash, evidence, &misses);
-        // An unattended alert that flaps between two flushes keeps its count, or it would never
-        // escalate. So its messages can still be answered.
-        if entry.groups == 0 || was_acknowledged && !records.acknowledgements().covers(hash, now) {
+        let has_lost_acknowledgement =
+            || was_acknowledged && !records.acknowledgements().covers(hash, now);
+        if entry.groups == 0 || has_lost_acknowledgement() {
             update_pages(records, now, hash, evidence, &misses);
         } else {
-            let (before, evidence) = (update.before, Evidence::Flapped(entry.alert.starts_at.at));
+            // An unattended alert that flaps between two flushes keeps its count, or it would never
+            // escalate. So its messages can still be answered.
+            let before = update.before;
+            let evidence = Evidence::Flapped(entry.alert.starts_at.at);
             records.update_messages(now, hash, evidence, |records, id, message| {
                 let until = records.covers_until(id, message, hash);
                 let was_covered = before.starts_at <= until + POST_SPREAD;
@@ -95,7 +99,8 @@ pub(in crate::engine) fn on_posted(
 /// Handles the post that resolves an alert. An acknowledged firing ends at once, and not at the
 /// next flush: only the records outlast a rolling restart with empty disks.
 pub(in crate::engine) fn on_resolution_posted(cx: &mut Context<'_>, id: AlertId) {
-    let (now, entry) = (cx.state.now.wall, cx.state.alert(id));
+    let now = cx.state.now.wall;
+    let entry = cx.state.alert(id);
     if cx.records.acknowledgements().covers(entry.nflog_hash, now) {
         on_resolved(cx.records, now, entry, cx.state.downtime);
     }
@@ -115,12 +120,14 @@ pub(super) fn on_resolved(
     update_pages(records, now, entry.nflog_hash, evidence, &misses);
 }
 
-/// Handles a delivered notification. A retry or a member's turn can find a resolution that no flush
-/// does, and the receiver takes the next firing for a new one.
+/// Ends the counts of the resolved alerts in a delivered notification. A retry, or a delivery that
+/// waited for this member's turn, can find a resolution that no flush does, and the receiver takes
+/// the next firing for a new one.
 pub(in crate::engine) fn on_delivered(cx: &mut Context<'_>, plan: &Plan) {
-    let (now, resumed_at) = (cx.state.now.wall, cx.state.downtime.resumed_at());
+    let now = cx.state.now.wall;
+    let resumed_at = cx.state.downtime.resumed_at();
     let sent = plan.integration.sent_alerts(&plan.notification);
-    for copy in sent.filter(|it| it.resolved && it.alert.updated_at >= resumed_at) {
+    for copy in sent.filter(|copy| copy.resolved && copy.alert.updated_at >= resumed_at) {
         if let Some(end) = End::of(&copy.alert, plan.as_of) {
             cx.records.update_counts(now, copy.hash, Evidence::Ended(end), |_, _, _| true);
         }
@@ -134,15 +141,18 @@ pub(in crate::engine) fn on_peer_entry(
     config: &Config,
     (key, entry): (&Key, &Notified),
 ) {
-    let recorded = entry.notes().resolutions.iter().map(|it| (it.hash, it.at));
-    // Alertmanager remembers no alerts, so its notifications describe the present.
-    let others = entry.resolved.iter().filter(|_| entry.lineage().is_none());
+    let recorded =
+        entry.notes().resolutions.iter().map(|resolution| (resolution.hash, resolution.at));
+    // An entry without a lineage may be from Alertmanager. That remembers no alerts, so its
+    // notifications describe the present: its resolved alerts have ended by the entry's time.
+    let lacks_lineage = entry.lineage().is_none();
+    let others: &[u64] = if lacks_lineage { &entry.resolved } else { &[] };
     // An entry that has moved with its integration has a later time, and no lineage at all.
     let is_moved = entry.notes().lineage.is_empty();
-    let others = others.filter(|it| !(is_moved && entry.resolution(**it).is_some()));
+    let others = others.iter().filter(|hash| !(is_moved && entry.resolution(**hash).is_some()));
     // A digest or a retry also logs resolutions that no flush has found. If those were not sent
     // either, a flap must keep its count. A peer whose flush finds one ends the count itself.
-    let ends_pages = entry.lineage().is_none() || config.sends_resolved(key);
+    let ends_pages = lacks_lineage || config.sends_resolved(key);
     for (hash, at) in recorded.chain(others.map(|hash| (*hash, entry.timestamp))) {
         let at = at.min(now);
         let evidence = Evidence::Ended(End::new(at, at, Cause::Resolved));
@@ -168,7 +178,7 @@ pub(in crate::engine) fn on_entry(
         // can get a false one from a member that no sender reaches.
         let is_first = |records: &OnCallStore, source: &Arc<str>, _| {
             let people = config.roster(records.overrides()).selected(source, at);
-            people.chain([source]).any(|it| *it == key.receiver)
+            people.chain([source]).any(|receiver| *receiver == key.receiver)
         };
         for &hash in &*entry.resolved {
             records.update_acknowledgements(at, hash, evidence, &NOTHING);

@@ -53,11 +53,17 @@ pub(super) struct HeartbeatMonitor {
     schedules: Vec<Schedule>,
     by_key: BTreeMap<Id, usize>,
     timers: Timers<usize>,
-    /// The labels of the alerts whose heartbeats were removed, and when to resolve them.
-    orphans: Option<(Instant, Vec<Labels>)>,
+    orphans: Option<Orphans>,
     is_disabled: bool,
     /// The long gaps between beats that history has not taken yet.
     gaps: Vec<Detail>,
+}
+
+/// The alerts whose heartbeats were removed from the configuration.
+#[derive(Debug)]
+struct Orphans {
+    resolve_at: Instant,
+    labels: Vec<Labels>,
 }
 
 /// What a heartbeat's timer has to do besides noticing the timeout.
@@ -91,14 +97,16 @@ fn grace_end(heartbeat: &Heartbeat, now: Timestamp) -> Timestamp {
 
 /// Returns the history record of the gap that a beat ends, if it is long enough.
 fn gap(status: &HeartbeatStatus, beat: Sign) -> Option<Detail> {
-    let (from, heartbeat) = (status.last.at(), &status.heartbeat);
-    (!status.last.is_failure() && beat.at().since(from) > heartbeat.timeout / HEARTBEAT_GAP_DIVISOR)
-        .then(|| Detail::BeatGap(heartbeat.id().encode(), from, beat.at()))
+    let from = status.last.at();
+    let heartbeat = &status.heartbeat;
+    let is_long = !status.last.is_failure()
+        && beat.at().since(from) > heartbeat.timeout / HEARTBEAT_GAP_DIVISOR;
+    is_long.then(|| Detail::BeatGap(heartbeat.id().encode(), from, beat.at()))
 }
 
 fn firing<'a>(alerts: &'a Store, labels: &Labels, now: Timestamp) -> Option<&'a Alert> {
     let entry = alerts.get(alerts.find(labels.fingerprint(), labels.as_bytes())?)?;
-    Some(&entry.alert).filter(|it| !it.is_resolved(now))
+    Some(&entry.alert).filter(|alert| !alert.is_resolved(now))
 }
 
 fn resolve(alerts: &Store, labels: &Labels, now: Timestamp, posts: &mut AlertBatch) {
@@ -118,7 +126,8 @@ impl HeartbeatMonitor {
     }
 
     pub(super) fn deadline(&self) -> Option<Deadline> {
-        let at = self.orphans.as_ref().map(|(at, _)| *at).or(self.timers.next_at())?;
+        let at =
+            self.orphans.as_ref().map(|orphans| orphans.resolve_at).or(self.timers.next_at())?;
         Some(Deadline { at, reason: Reason::Group })
     }
 
@@ -130,14 +139,14 @@ impl HeartbeatMonitor {
     /// Starts monitoring after the state was restored.
     pub(super) fn start(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
         // The configuration of the last run may have had other heartbeats.
-
         let is_own = |labels: &&Labels| {
             labels.get("alertname") == Some(ALERT_NAME)
-                && labels.get(NAME_LABEL).is_some_and(|it| records.has_heartbeat(it))
+                && labels.get(NAME_LABEL).is_some_and(|name| records.has_heartbeat(name))
         };
         if !records.is_empty() {
-            let labels = state.alerts.iter().map(|(_, it)| &it.alert.labels);
-            self.orphans = Some((state.now.instant, labels.filter(is_own).cloned().collect()));
+            let labels = state.alerts.iter().map(|(_, entry)| &entry.alert.labels);
+            let labels = labels.filter(is_own).cloned().collect();
+            self.orphans = Some(Orphans { resolve_at: state.now.instant, labels });
         }
         self.configure(state, records);
     }
@@ -148,11 +157,13 @@ impl HeartbeatMonitor {
         if self.is_disabled {
             return;
         }
-        let (now, old) = (state.now, core::mem::take(self));
+        let now = state.now;
+        let old = core::mem::take(self);
         let mut statuses = Vec::new();
         for (index, heartbeat) in state.config.extensions().heartbeats.as_slice().iter().enumerate()
         {
-            let (key, heartbeat) = (heartbeat.id(), heartbeat.clone());
+            let key = heartbeat.id();
+            let heartbeat = heartbeat.clone();
             let is_missing = firing(state.alerts, &heartbeat.alert_labels, now.wall).is_some();
             let (last, not_before, schedule) = match old.by_key.get(&key) {
                 Some(&at) => {
@@ -169,14 +180,11 @@ impl HeartbeatMonitor {
                         was_paused: false,
                     };
                     let last = stored.unwrap_or(Sign::Configured(now.wall)).at_most(now.wall);
-                    (
-                        last,
-                        now.wall + state.downtime.left_of(heartbeat.grace(), last.at()),
-                        schedule,
-                    )
+                    let grace_left = state.downtime.left_of(heartbeat.grace(), last.at());
+                    (last, now.wall + grace_left, schedule)
                 }
             };
-            // At once, because the next sweep would remove a record that has expired.
+            // This cannot wait for the timer: the next sweep would remove an expired record.
             keep_record(records, now.wall, &key, last);
             statuses.push(HeartbeatStatus { heartbeat, is_missing, last, not_before });
             self.schedules.push(schedule);
@@ -184,20 +192,22 @@ impl HeartbeatMonitor {
             self.timers.set(index, now.instant);
         }
         let mut current: Vec<&[u8]> =
-            statuses.iter().map(|it| it.heartbeat.alert_labels.as_bytes()).collect();
+            statuses.iter().map(|status| status.heartbeat.alert_labels.as_bytes()).collect();
         current.sort_unstable();
-        let mut orphans = old.orphans.map(|(_, it)| it).unwrap_or_default();
-        let raised = old.statuses.iter().filter(|it| it.is_missing);
-        orphans.extend(raised.map(|it| it.heartbeat.alert_labels.clone()));
-        orphans.retain(|it| current.binary_search(&it.as_bytes()).is_err());
-        self.orphans = (!orphans.is_empty()).then_some((now.instant, orphans));
+        let mut orphans = old.orphans.map(|orphans| orphans.labels).unwrap_or_default();
+        let raised = old.statuses.iter().filter(|status| status.is_missing);
+        orphans.extend(raised.map(|status| status.heartbeat.alert_labels.clone()));
+        orphans.retain(|labels| current.binary_search(&labels.as_bytes()).is_err());
+        self.orphans =
+            (!orphans.is_empty()).then_some(Orphans { resolve_at: now.instant, labels: orphans });
         self.statuses = Arc::new(statuses);
     }
 
     /// Returns the heartbeats, ascending, for which a post has a valid firing alert.
     pub(super) fn beats_in(heartbeats: &Heartbeats, batch: &AlertBatch, now: Now) -> Vec<usize> {
-        let (mut all, mut found) = (Vec::new(), Vec::new());
-        for posted in batch.iter().filter(|it| it.invalid.is_none()) {
+        let mut all = Vec::new();
+        let mut found = Vec::new();
+        for posted in batch.iter().filter(|posted| posted.invalid.is_none()) {
             // Without an end, an alert fires whatever `resolve_timeout` is.
             let times = alert::times(posted.starts_at, posted.ends_at, ON_CALL_RETENTION, now.wall);
             if times.is_ok_and(|(_, end, _)| end.at > now.wall) {
@@ -215,13 +225,16 @@ impl HeartbeatMonitor {
         &mut self,
         state: &StateRef<'_>,
         records: &mut OnCallStore,
-        (index, source): (usize, BeatSource),
+        index: usize,
+        source: BeatSource,
         posts: &mut AlertBatch,
     ) {
         let now = state.now;
         let Some(status) = Arc::make_mut(&mut self.statuses).get_mut(index) else { return };
         let schedule = &mut self.schedules[index];
-        self.gaps.extend(gap(status, Sign::Beat(now.wall)));
+        if let Some(gap) = gap(status, Sign::Beat(now.wall)) {
+            self.gaps.push(gap);
+        }
         let has_failed = source == BeatSource::Failure;
         if has_failed {
             let continues = status.is_missing || status.last.is_failure();
@@ -231,7 +244,8 @@ impl HeartbeatMonitor {
         } else {
             status.last = Sign::Beat(now.wall);
         }
-        (schedule.is_unwritten, schedule.was_paused) = (true, false);
+        schedule.is_unwritten = true;
+        schedule.was_paused = false;
         if source != BeatSource::Alert || status.is_missing {
             schedule.write_at = now.instant;
         }
@@ -247,22 +261,28 @@ impl HeartbeatMonitor {
         if !has_won && theirs.at() > now.wall {
             return;
         }
-        let (old, is_missing) = (self.statuses[index].last, self.statuses[index].is_missing);
+        let old = self.statuses[index].last;
+        let is_missing = self.statuses[index].is_missing;
         let last = old.merge(theirs.at_most(now.wall), has_won);
         if last.is_failure() && last != old {
             let schedule = &mut self.schedules[index];
-            // If neither record has all of it, the next start needs a new one.
+            // If the merged state is not the peer's, no record has all of it for the next start.
             schedule.is_unwritten |= last != theirs.at_most(now.wall);
-            (schedule.write_at, schedule.renew_at) = (now.instant, now.instant);
+            schedule.write_at = now.instant;
+            schedule.renew_at = now.instant;
         }
         if last != old {
-            self.gaps.extend(gap(&self.statuses[index], last));
+            if let Some(gap) = gap(&self.statuses[index], last) {
+                self.gaps.push(gap);
+            }
             Arc::make_mut(&mut self.statuses)[index].last = last;
             self.schedules[index].was_paused = false;
         }
-        // A later beat only makes the timer early, which is harmless.
+        // Any other change is a later beat, which only makes the timer early. That is harmless.
+        let has_moved_back = last.at() < old.at();
         let is_ahead = theirs.at() > now.wall + CLOCK_SKEW_MAX;
-        if last.at() < old.at() || is_ahead || (is_missing || last.is_failure()) && last != old {
+        let affects_alert = (is_missing || last.is_failure()) && last != old;
+        if has_moved_back || is_ahead || affects_alert {
             self.timers.set(index, now.instant);
         }
     }
@@ -276,14 +296,17 @@ impl HeartbeatMonitor {
         is_settled: bool,
         count: usize,
     ) -> AlertBatch {
-        let (now, mut posts) = (state.now, AlertBatch::new());
-        for labels in self.orphans.take().into_iter().flat_map(|(_, it)| it) {
-            resolve(state.alerts, &labels, now.wall, &mut posts);
+        let now = state.now;
+        let mut posts = AlertBatch::new();
+        if let Some(orphans) = self.orphans.take() {
+            for labels in orphans.labels {
+                resolve(state.alerts, &labels, now.wall, &mut posts);
+            }
         }
         for _ in 0..count {
             let Some((at, index)) = self.timers.pop_due(now.instant) else { break };
-            let (status, schedule) =
-                (&mut Arc::make_mut(&mut self.statuses)[index], &mut self.schedules[index]);
+            let status = &mut Arc::make_mut(&mut self.statuses)[index];
+            let schedule = &mut self.schedules[index];
             if now.instant.since(at) > HEARTBEAT_PAUSE_MIN && !schedule.was_paused {
                 schedule.was_paused = true;
                 status.not_before = grace_end(&status.heartbeat, now.wall);
@@ -295,8 +318,11 @@ impl HeartbeatMonitor {
 
     /// Writes the beats whose records were delayed, before a shutdown.
     pub(super) fn write_all(&mut self, now: Now, records: &mut OnCallStore) {
-        let all = self.statuses.iter().zip(&mut self.schedules);
-        all.filter(|(_, it)| it.is_unwritten).for_each(|(it, own)| _ = own.write(now, records, it));
+        for (status, schedule) in self.statuses.iter().zip(&mut self.schedules) {
+            if schedule.is_unwritten {
+                schedule.write(now, records, status);
+            }
+        }
     }
 
     /// Brings a heartbeat's record and alert up to date, and sets its timer.
@@ -309,8 +335,8 @@ impl HeartbeatMonitor {
         posts: &mut AlertBatch,
     ) {
         let now = state.now;
-        let (status, schedule) =
-            (&mut Arc::make_mut(&mut self.statuses)[index], &mut self.schedules[index]);
+        let status = &mut Arc::make_mut(&mut self.statuses)[index];
+        let schedule = &mut self.schedules[index];
         // A clock that was set back must not postpone the alert.
         status.last = status.last.at_most(now.wall);
         status.not_before = status.not_before.min(grace_end(&status.heartbeat, now.wall));
@@ -325,10 +351,12 @@ impl HeartbeatMonitor {
             status.is_missing = false;
             resolve(state.alerts, labels, now.wall, posts);
         } else if !status.is_missing && may_raise && status.due_at() <= now.wall {
-            (status.is_missing, schedule.renew_at) = (true, now.instant);
+            status.is_missing = true;
+            schedule.renew_at = now.instant;
         }
         if status.is_missing && may_raise && schedule.renew_at <= now.instant {
-            let (start, end) = (status.timeout_at(), now.wall + HEARTBEAT_ALERT_VALIDITY);
+            let start = status.timeout_at();
+            let end = now.wall + HEARTBEAT_ALERT_VALIDITY;
             let times = (Some(Stamp::utc(start)), Some(Stamp::utc(end)));
             posts.push_labels(labels, &status.annotations(), "", times);
             schedule.renew_at = now.instant + HEARTBEAT_ALERT_VALIDITY / 3;
@@ -362,7 +390,7 @@ impl Schedule {
 /// Makes sure that a heartbeat has a record that does not expire, and that does not lie in the
 /// future, where every restart would count it as a new beat. Returns when to check that again.
 fn keep_record(records: &mut OnCallStore, now: Timestamp, key: &Id, last: Sign) -> Timestamp {
-    let (record, is_shared) = match records.get(key).map(|it| (it, Sign::of(it))) {
+    let (record, is_shared) = match records.get(key).map(|record| (record, Sign::of(record))) {
         None => (last.to_record(now, None), true),
         Some((old, Some(sign))) if sign.at() > now + CLOCK_SKEW_MAX => {
             (last.to_record(now, Some(old)), false)

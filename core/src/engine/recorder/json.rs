@@ -116,7 +116,8 @@ impl Json {
         let mut text = String::new();
         write_seconds(&mut text, Stamp::utc(at));
         text.pop();
-        let nanos = if at.is_zero() { 0 } else { at.parts().1 };
+        let (_, nanos) = at.parts();
+        let nanos = if at.is_zero() { 0 } else { nanos };
         self.inner.text(name, &format!("{text}{}Z", fraction(nanos)));
     }
 
@@ -196,9 +197,9 @@ impl Json {
     ) {
         let mut alerts = Vec::from_iter(alerts);
         if self.format == Format::V1 {
-            alerts.sort_unstable_by_key(|it| it.hash);
+            alerts.sort_unstable_by_key(|alert| alert.hash);
         }
-        self.list(name, alerts, |json, it| json.identity(it.hash, it.fingerprint));
+        self.list(name, alerts, |json, alert| json.identity(alert.hash, alert.fingerprint));
     }
 
     /// Writes the members of a muted alert.

@@ -3,7 +3,7 @@
 use alloc::{format, vec::Vec};
 
 use super::{
-    Recorder,
+    GroupName, Recorder,
     fragments::Muter,
     json::{self, Format, Json},
     line::{Kind, kind},
@@ -175,8 +175,9 @@ impl Recorder {
         let index = cx.inhibitor.index();
         let silences = cx.silences.table();
         let alerts = cx.alerts.snapshot();
-        let is_live =
-            |id: AlertId| alerts.get(id.0).is_some_and(|it| !it.alert.is_resolved(cx.now.wall));
+        let is_live = |id: AlertId| {
+            alerts.get(id.0).is_some_and(|source| !source.alert.is_resolved(cx.now.wall))
+        };
         let mut scratch = inhibit::Scratch::default();
         let mut ids = Vec::new();
         let mut query = index.query(is_live, &mut scratch);
@@ -185,7 +186,7 @@ impl Recorder {
             let labels = &entry.alert.labels;
             let fingerprint = entry.fingerprint;
             if let Some(by) = query.inhibited_by(labels) {
-                let source = alerts.get(by.source.0).map_or(0, |it| it.fingerprint.0);
+                let source = alerts.get(by.source.0).map_or(0, |entry| entry.fingerprint.0);
                 if self.drops(INHIBITION_MUTED) {
                     continue;
                 }
@@ -225,8 +226,13 @@ impl Recorder {
     /// The inhibited ones come first, and then the silenced ones.
     fn keep_muted(&mut self, cx: &ObserverContext<'_>, id: FlushId, flush: &Flush<'_>) {
         let muted = flush.marks.iter().filter(|(_, mark)| *mark == Mark::Suppressed);
-        let copy = |it: &Entry| {
-            NotificationAlert::new(it.alert.clone(), it.fingerprint, it.nflog_hash, cx.now.wall)
+        let copy = |entry: &Entry| {
+            NotificationAlert::new(
+                entry.alert.clone(),
+                entry.fingerprint,
+                entry.nflog_hash,
+                cx.now.wall,
+            )
         };
         let mut muted = Vec::from_iter(muted.filter_map(|(id, _)| cx.alerts.get(*id)).map(copy));
         let inhibition = flush.muted.iter().find(|(by, _)| *by == Suppressed::Inhibition);
@@ -248,10 +254,13 @@ impl Recorder {
         let plan = &finished.plan;
         let Some(id) = group_of(cx, plan) else { return };
         let Some(group) = cx.groups.get(id).cloned() else { return };
-        let known = self.names.get(&id).filter(|(key, _)| *key == group.key);
-        let name = known.map(|(_, name)| *name).unwrap_or_else(|| self.nonces.next_uuid());
-        self.names.insert(id, (group.key.clone(), name));
-        let muted = group.flight.and_then(|it| self.muted.get(&it)).cloned().unwrap_or_default();
+        let name = match self.names.get(&id) {
+            Some(known) if known.key == group.key => known.uuid,
+            _ => self.nonces.next_uuid(),
+        };
+        self.names.insert(id, GroupName { key: group.key.clone(), uuid: name });
+        let muted =
+            group.flight.and_then(|flush| self.muted.get(&flush)).cloned().unwrap_or_default();
         let config = cx.config;
         let matchers = &config.tree.route(group.route).matchers;
         let notification = &plan.notification;
@@ -260,22 +269,25 @@ impl Recorder {
         unmuted.sort_by(|a, b| data::cmp_alerts(&a.alert.labels, &b.alert.labels));
         let unmuted = unmuted.iter().copied();
         // A mute can end before a retry.
-        let muted = muted.iter().filter(|it| {
-            !has(&plan.hashes.firing, it.hash) && !has(&plan.hashes.resolved, it.hash)
+        let muted = muted.iter().filter(|alert| {
+            !has(&plan.hashes.firing, alert.hash) && !has(&plan.hashes.resolved, alert.hash)
         });
         let detailed: Vec<&NotificationAlert> = match self.format {
-            Format::V1 => {
-                unmuted.clone().filter(|it| integration.send_resolved || !it.resolved).collect()
-            }
+            Format::V1 => unmuted
+                .clone()
+                .filter(|alert| integration.send_resolved || !alert.resolved)
+                .collect(),
             Format::V2 => unmuted.clone().chain(muted.clone()).collect(),
         };
         self.record(cx, NOTIFICATION, |json| {
-            json.list("alerts", detailed, |json, it| {
-                json.identity(it.hash, it.fingerprint);
-                json.member("details", |json| json.alert(&it.alert, it.fingerprint, it.resolved));
+            json.list("alerts", detailed, |json, copy| {
+                json.identity(copy.hash, copy.fingerprint);
+                json.member("details", |json| {
+                    json.alert(&copy.alert, copy.fingerprint, copy.resolved)
+                });
             });
-            json.identities("firingAlerts", unmuted.clone().filter(|it| !it.resolved));
-            json.identities("resolvedAlerts", unmuted.filter(|it| it.resolved));
+            json.identities("firingAlerts", unmuted.clone().filter(|alert| !alert.resolved));
+            json.identities("resolvedAlerts", unmuted.filter(|alert| alert.resolved));
             json.identities("mutedAlerts", muted);
             json.member("groupInfo", |json| {
                 let key = &notification.group_key;
@@ -303,8 +315,8 @@ fn group_of(cx: &ObserverContext<'_>, plan: &Plan) -> Option<GroupId> {
     }
     let first = plan.notification.alerts.first()?;
     let entry = cx.alerts.get(cx.alerts.find_hashed(first.fingerprint, first.hash)?)?;
-    let routes = entry.routes.iter().map(|it| cx.config.tree.route(*it));
+    let routes = entry.routes.iter().map(|route| cx.config.tree.route(*route));
     routes
         .filter_map(|route| cx.groups.look_up(route, &entry.alert.labels))
-        .find(|id| cx.groups.get(*id).is_some_and(|it| it.key == plan.notification.group_key))
+        .find(|id| cx.groups.get(*id).is_some_and(|group| group.key == plan.notification.group_key))
 }

@@ -12,10 +12,17 @@ pub(super) struct File {
     pub(super) label: Arc<str>,
     /// `None` for the standard output.
     pub(super) path: Option<Arc<str>>,
-    /// The write in flight and its events.
-    pub(super) busy: Option<(RecordId, Vec<Arc<Line>>)>,
+    /// The write in flight.
+    pub(super) busy: Option<Write>,
     /// Whether the last write failed. The failure has been logged.
     pub(super) is_failing: bool,
+}
+
+/// A write of events to a file.
+#[derive(Debug)]
+pub(super) struct Write {
+    pub(super) id: RecordId,
+    pub(super) lines: Vec<Arc<Line>>,
 }
 
 impl File {
@@ -36,7 +43,7 @@ impl File {
             line.write(&mut bytes);
             bytes.push(b'\n');
         }
-        self.busy = Some((id, lines));
+        self.busy = Some(Write { id, lines });
         Output::Record(id, self.path.clone(), bytes)
     }
 }

@@ -23,8 +23,8 @@ use crate::{
     time::{Instant, Now, earliest},
 };
 
-/// Maximum events queued for a URL that fails or hangs; further ones are dropped and counted. Any
-/// other also takes a burst.
+/// Maximum events queued for a URL that fails or hangs; further ones are dropped and counted. A URL
+/// that works may queue more, so that it can take a burst.
 pub const EVENTS_PER_OUTPUT_MAX: usize = 1024;
 
 /// After how long without a successful request a URL takes no burst.
@@ -54,7 +54,7 @@ pub const EVENT_BATCH_BYTES: usize = 1 << 20;
 /// Default time that an event waits for its batch to fill, if batching is enabled.
 pub const EVENT_BATCH_WAIT: Duration = Duration::from_millis(100);
 
-/// The parts of the node that a webhook borrows.
+/// The parts of the engine that a webhook borrows.
 pub(super) struct Context<'a> {
     pub(super) now: Now,
     pub(super) ids: &'a mut Ids,
@@ -144,7 +144,7 @@ impl Webhook {
             self.target.trying_since = None;
         }
         let is_stalled = self.target.trying_since.is_some_and(|at| now.since(at) > STALLED_AFTER);
-        if is_stalled && self.waiting.len() >= EVENTS_PER_OUTPUT_MAX || self.waiting.is_full() {
+        if (is_stalled && self.waiting.len() >= EVENTS_PER_OUTPUT_MAX) || self.waiting.is_full() {
             return false;
         }
         if self.waiting.is_empty() {
@@ -233,7 +233,8 @@ impl Webhook {
         let bytes = count_or(output.batch_max_bytes, EVENT_BATCH_BYTES);
         let is_full = self.waiting.len() >= count || self.waiting.length() >= bytes;
         let is_due = now >= self.since + self.target.batch_wait();
-        if self.waiting.is_empty() || !(is_full || is_due || is_shutting_down) {
+        let is_ready = is_full || is_due || is_shutting_down;
+        if self.waiting.is_empty() || !is_ready {
             return None;
         }
         let mut body = Vec::from(*b"[");

@@ -30,16 +30,32 @@ use crate::{
     view::View,
 };
 
-/// What the node has to do after a batch of a regrouping.
+/// The result of one batch of a regrouping, which the engine has to act on.
 pub(in crate::engine) enum Progress {
     Nothing,
     /// The new configuration has replaced this one.
     Switched(Arc<Config>),
-
     /// The timers of these groups changed.
     Rescheduled(Vec<GroupId>),
     /// Only the [postponed alerts](Reloader::take_alerts) remain.
     AlertsRemain,
+}
+
+/// A batch of the alerts that were posted during a regrouping and wait for their groups.
+#[derive(Default)]
+pub(in crate::engine) struct PostponedAlerts {
+    pub(in crate::engine) new: Vec<AlertId>,
+    /// Known alerts that may be missing from their groups.
+    pub(in crate::engine) returned: Vec<AlertId>,
+    /// Whether no alerts remain after this batch.
+    pub(in crate::engine) is_last: bool,
+}
+
+/// The differences between the old and the new groups. See [`NewGroups`] for the fields.
+struct GroupChanges {
+    ended: Vec<GroupId>,
+    changed: Vec<GroupId>,
+    returned: ReturnedEntries,
 }
 
 /// A regrouping in progress.
@@ -111,7 +127,9 @@ impl Regroup {
         state.continue_from(&view, groups);
         let old = state.replace_config(config.clone());
         state.rebuild_inhibitor(&old);
-        let changes = (!config.tree.groups_as(&old.tree)).then(|| {
+        let changes = if config.tree.groups_as(&old.tree) {
+            None
+        } else {
             let before = state.group_states(now, &old);
             let routes = OldRoutes::new(&old, state.alerts());
             let ended = state.regroup(now, &old, &mut log);
@@ -120,10 +138,11 @@ impl Regroup {
             changed.extend(&ended);
             changed.sort_unstable();
             changed.dedup();
-            (ended, changed, ReturnedEntries::find(&state.lend(now), &log, &old))
-        });
+            let returned = ReturnedEntries::find(&state.lend(now), &log, &old);
+            Some(GroupChanges { ended, changed, returned })
+        };
         let (table, inhibitor) = state.into_tables();
-        let groups = changes.map(|(ended, changed, returned)| {
+        let groups = changes.map(|GroupChanges { ended, changed, returned }| {
             let log = log.entries().changed_since(&view.nflog);
             let events = fx.outputs().drain(..).map(|output| match output {
                 Output::Log(event) => event,
@@ -132,8 +151,8 @@ impl Regroup {
             let events = events.collect();
             NewGroups { table, ended, changed, log, returned, events }
         });
-        let has_rules = config.inhibit_rules != old.inhibit_rules;
-        Regrouped { config, inhibitor: has_rules.then_some(inhibitor), groups }
+        let has_new_rules = config.inhibit_rules != old.inhibit_rules;
+        Regrouped { config, inhibitor: has_new_rules.then_some(inhibitor), groups }
     }
 }
 
@@ -157,15 +176,15 @@ impl Reloader {
     }
 
     fn regrouping(&self) -> Option<&Regrouping> {
-        if let Phase::Regrouping(it) = &self.phase { Some(it) } else { None }
+        if let Phase::Regrouping(regrouping) = &self.phase { Some(regrouping) } else { None }
     }
 
     fn regrouping_mut(&mut self) -> Option<&mut Regrouping> {
-        if let Phase::Regrouping(it) = &mut self.phase { Some(it) } else { None }
+        if let Phase::Regrouping(regrouping) = &mut self.phase { Some(regrouping) } else { None }
     }
 
     fn stage(&self) -> Option<&Stage> {
-        self.regrouping().map(|it| &it.stage)
+        self.regrouping().map(|regrouping| &regrouping.stage)
     }
 
     /// Returns the index of the first alert whose routes are not recomputed yet.
@@ -188,7 +207,8 @@ impl Reloader {
 
     /// Returns whether the regrouping waits for this job.
     pub(in crate::engine) fn is_regrouping_job(&self, work: WorkId) -> bool {
-        self.awaits_regrouping() && self.regrouping().is_some_and(|it| it.work == work)
+        self.awaits_regrouping()
+            && self.regrouping().is_some_and(|regrouping| regrouping.work == work)
     }
 
     /// Starts a job on a worker.
@@ -206,7 +226,7 @@ impl Reloader {
     /// Handles the result of a job. Returns whether it was awaited.
     pub(in crate::engine) fn on_regrouped(&mut self, work: WorkId, next: Box<Regrouped>) -> bool {
         let is_awaited = self.is_regrouping_job(work);
-        if let Some(regrouping) = self.regrouping_mut().filter(|_| is_awaited) {
+        if is_awaited && let Some(regrouping) = self.regrouping_mut() {
             regrouping.stage = Stage::Computed(next);
         }
         is_awaited
@@ -257,21 +277,24 @@ impl Reloader {
         }
     }
 
-    /// Takes up to `count` each of the new and the known alerts that wait for their groups. Also
-    /// returns whether these are the last ones.
-    pub(in crate::engine) fn take_alerts(&mut self, count: usize) -> ([Vec<AlertId>; 2], bool) {
-        let Some(it) = self.regrouping_mut() else { return Default::default() };
-        let alerts = [&mut it.new_alerts, &mut it.returned]
-            .map(|list| list.split_off(list.len().saturating_sub(count)));
-        (alerts, it.new_alerts.is_empty() && it.returned.is_empty())
+    /// Takes up to `count` each of the new and the known alerts that wait for their groups.
+    pub(in crate::engine) fn take_alerts(&mut self, count: usize) -> PostponedAlerts {
+        let Some(regrouping) = self.regrouping_mut() else { return PostponedAlerts::default() };
+        let take_last = |ids: &mut Vec<AlertId>| ids.split_off(ids.len().saturating_sub(count));
+        let new = take_last(&mut regrouping.new_alerts);
+        let returned = take_last(&mut regrouping.returned);
+        let is_last = regrouping.new_alerts.is_empty() && regrouping.returned.is_empty();
+        PostponedAlerts { new, returned, is_last }
     }
 
     /// Ends the regrouping. Returns its result if it has switched, and the postponed inputs.
     pub(in crate::engine) fn end_regrouping(&mut self) -> (Option<RemainingWork>, Vec<Input>) {
         let Some(regrouping) = self.regrouping_mut() else { return Default::default() };
-        let (stage, postponed) = (take(&mut regrouping.stage), take(&mut regrouping.postponed));
+        let stage = take(&mut regrouping.stage);
+        let postponed = take(&mut regrouping.postponed);
         self.phase = Phase::Applying;
-        (if let Stage::Applied(rest) = stage { Some(rest) } else { None }, postponed)
+        let result = if let Stage::Applied(rest) = stage { Some(rest) } else { None };
+        (result, postponed)
     }
 }
 
@@ -311,7 +334,9 @@ impl Regrouping {
             state.swap_groups(&mut groups.table, &groups.ended);
             fx.free((groups.table, groups.ended));
             fx.extend(groups.events.into_iter().map(Output::Log));
-            (rest.routed, rest.log, rest.changed) = (0, groups.log.into(), groups.changed.into());
+            rest.routed = 0;
+            rest.log = groups.log.into();
+            rest.changed = groups.changed.into();
             *rest.returned = groups.returned;
         }
         self.stage = Stage::Applied(rest);
@@ -331,7 +356,9 @@ impl RemainingWork {
         if self.routed < state.alerts().end() {
             let indexes = batch.next(self.routed, state.alerts().end());
             self.routed = indexes.end;
-            indexes.for_each(|index| state.reroute_alert(AlertId(index)));
+            for index in indexes {
+                state.reroute_alert(AlertId(index));
+            }
             Progress::Nothing
         } else if !self.log.is_empty() {
             self.routed = u32::MAX;
@@ -346,7 +373,9 @@ impl RemainingWork {
         } else if !self.changed.is_empty() {
             self.routed = u32::MAX;
             let ids: Vec<GroupId> = self.changed.drain(..count.min(self.changed.len())).collect();
-            ids.iter().for_each(|id| state.lend(now).groups.rearm(*id));
+            for &id in &ids {
+                state.lend(now).groups.rearm(id);
+            }
             Progress::Rescheduled(ids)
         } else {
             Progress::AlertsRemain

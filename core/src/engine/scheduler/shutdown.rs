@@ -20,7 +20,7 @@ pub(super) struct Shutdown {
     /// When notifications in flight are cancelled; `None` once that has happened.
     grace_ends: Option<Instant>,
     /// When draining of events and spans began.
-    drains: Option<Instant>,
+    draining_since: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,8 +53,8 @@ impl Scheduler {
     pub(in crate::engine) fn begin_shutdown(&mut self, now: Instant) -> bool {
         let is_first = self.shutdown.stage == Stage::Running;
         if is_first {
-            (self.shutdown.stage, self.shutdown.grace_ends) =
-                (Stage::Finishing, Some(now + SHUTDOWN_GRACE));
+            self.shutdown.stage = Stage::Finishing;
+            self.shutdown.grace_ends = Some(now + SHUTDOWN_GRACE);
         }
         is_first
     }
@@ -65,10 +65,10 @@ impl Scheduler {
 
     /// Returns whether only events and spans remain to be exported.
     pub(in crate::engine) const fn is_draining(&self) -> bool {
-        self.shutdown.drains.is_some()
+        self.shutdown.draining_since.is_some()
     }
 
-    /// Returns whether the node has emitted `Output::Stopped`.
+    /// Returns whether the engine has emitted `Output::Stopped`.
     pub(in crate::engine) fn is_stopped(&self) -> bool {
         self.shutdown.stage == Stage::Stopped
     }
@@ -76,7 +76,7 @@ impl Scheduler {
     pub(in crate::engine) fn shutdown_deadline(&self, now: Instant) -> Option<Deadline> {
         let steps = [SPAN_DRAIN, EVENT_DRAIN];
         let next = |since: Instant| steps.map(|step| since + step).into_iter().find(|at| *at > now);
-        let at = earliest(self.shutdown.grace_ends, self.shutdown.drains.and_then(next))?;
+        let at = earliest(self.shutdown.grace_ends, self.shutdown.draining_since.and_then(next))?;
         Some(Deadline { at, reason: Reason::Shutdown })
     }
 
@@ -95,7 +95,7 @@ impl Scheduler {
         self.shutdown.stage = Stage::Leaving;
     }
 
-    /// Records that the node has left its cluster, or has none.
+    /// Records that the engine has left its cluster, or has none.
     pub(in crate::engine) const fn on_departed(&mut self) {
         self.shutdown.stage = Stage::Stopped;
     }
@@ -120,7 +120,10 @@ impl Scheduler {
     /// Returns how long events and spans have been draining. The first call starts the clock and
     /// returns `None`.
     pub(in crate::engine) fn drained_for(&mut self, now: Instant) -> Option<Duration> {
-        let since = self.shutdown.drains.replace(self.shutdown.drains.unwrap_or(now))?;
+        let Some(since) = self.shutdown.draining_since else {
+            self.shutdown.draining_since = Some(now);
+            return None;
+        };
         Some(now.since(since))
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! A sender renews its alerts before they expire. If the process was stopped or frozen, it missed
 //! those posts, so each alert that was firing gets its validity period again. To distinguish such
-//! an expiry from a real one, the node wakes up when alerts are about to expire. If it is on time,
-//! it records in the journal that it is running; if it is late, it was paused.
+//! an expiry from a real one, the engine wakes up when alerts are about to expire. If it is on
+//! time, it records in the journal that it is running; if it is late, it was paused.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::{num::NonZeroU32, ops::Range, time::Duration};
@@ -36,8 +36,8 @@ pub const END_GRACE_MAX: Duration = RESENT_VALIDITY_MAX;
 /// A wake-up that is this late means a pause.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
 
-/// How many seconds before an expiry the node also wakes up, so that a pause is noticed even if it
-/// ends right after the expiry.
+/// How many seconds before an expiry the engine also wakes up, so that a pause is noticed even if
+/// it ends right after the expiry.
 const LEAD: i64 = 4;
 
 /// Detects pauses of the process, and extends the alerts whose renewals it missed.
@@ -57,7 +57,7 @@ pub(in crate::engine) struct Downtime {
     period: Range<Timestamp>,
     /// When the shutdown began.
     stopping_at: Option<Timestamp>,
-    /// Until when the senders have time to post the alerts from before that.
+    /// Until when the senders have time to post the alerts from before the last downtime.
     awaits_posts_until: Instant,
     /// The restored alerts that were posted with a new start, until it is known whether a peer ran
     /// in between. `None` in a replay, whose history has the result.
@@ -82,7 +82,13 @@ fn validity(alert: &Alert) -> Option<Duration> {
 }
 
 fn seconds(at: Timestamp) -> Option<NonZeroU32> {
-    NonZeroU32::new(u32::try_from(at.parts().0).ok()?)
+    NonZeroU32::new(u32::try_from(unix_seconds(at)).ok()?)
+}
+
+#[inline]
+const fn unix_seconds(at: Timestamp) -> i64 {
+    let (seconds, _) = at.parts();
+    seconds
 }
 
 impl Downtime {
@@ -109,8 +115,11 @@ impl Downtime {
         let second = second_after(expiry);
         if second != self.last_expiry && expiry <= now + RENEWABLE_EXPIRY_MAX {
             self.last_expiry = second;
-            self.wake_ups
-                .extend([second - LEAD, second].into_iter().filter(|it| *it > now.parts().0));
+            for wake_up in [second - LEAD, second] {
+                if wake_up > unix_seconds(now) {
+                    self.wake_ups.insert(wake_up);
+                }
+            }
         }
     }
 
@@ -128,7 +137,7 @@ impl Downtime {
     }
 
     pub(in crate::engine) fn deadline(&self, now: Now) -> Option<Deadline> {
-        let wake_up = self.wake_ups.first().map(|it| Timestamp::from_parts(*it, 0));
+        let wake_up = self.wake_ups.first().map(|second| Timestamp::from_parts(*second, 0));
         let at =
             earliest(wake_up.map(|at| now.instant + at.since(now.wall)), self.runs.next_write())?;
         Some(Deadline { at, reason: Reason::Group })
@@ -142,7 +151,7 @@ impl Downtime {
         if first > now {
             return None;
         }
-        self.wake_ups = self.wake_ups.split_off(&(now.parts().0 + 1));
+        self.wake_ups = self.wake_ups.split_off(&(unix_seconds(now) + 1));
         Some(now.since(first) > PAUSE_MIN)
     }
 
@@ -202,13 +211,13 @@ impl Downtime {
         LastRun { resumed_at, .. }: LastRun,
         timers: &[(GroupMark, GroupState)],
     ) {
-        let own_ends = timers.iter().filter(|(_, it)| it.flushes == 0);
+        let own_ends = timers.iter().filter(|(_, timer)| timer.flushes == 0);
         let own_ends: BTreeMap<u64, Timestamp> =
-            own_ends.map(|(mark, it)| (mark.0, it.next_flush)).collect();
+            own_ends.map(|(mark, timer)| (mark.0, timer.next_flush)).collect();
         let latest_end = resumed_at + END_GRACE_MAX + Duration::from_secs(1);
         for id in (0..alerts.end()).map(AlertId) {
             let Some(Entry { alert, nflog_hash, .. }) =
-                alerts.get(id).filter(|it| it.alert.updated_at < resumed_at)
+                alerts.get(id).filter(|entry| entry.alert.updated_at < resumed_at)
             else {
                 continue;
             };
@@ -225,7 +234,8 @@ impl Downtime {
 
     /// Records that the process runs again.
     pub(super) fn resume(&mut self, now: Now, stopped_at: Timestamp) {
-        (self.period, self.awaits_posts_until) = (stopped_at..now.wall, now.instant + self.warm_up);
+        self.period = stopped_at..now.wall;
+        self.awaits_posts_until = now.instant + self.warm_up;
     }
 
     /// Extends the alerts that were firing when the process stopped running. Returns whether any
@@ -234,21 +244,24 @@ impl Downtime {
         let Range { start: stopped_at, end: now } = self.period;
         let mut has_changed = false;
         for id in (0..alerts.end()).map(AlertId) {
-            let Some(entry) = alerts.get(id).filter(|it| !it.alert.is_resolved(stopped_at)) else {
+            let Some(entry) = alerts.get(id).filter(|entry| !entry.alert.is_resolved(stopped_at))
+            else {
                 continue;
             };
-            let (old_end, old) = (entry.alert.ends_at.at, entry.restored);
+            let old_end = entry.alert.ends_at.at;
+            let old = entry.restored;
             let end = match (old.stale_at, validity(&entry.alert)) {
                 // Repeated restarts do not renew the extension.
                 (Some(_), _) => now + old_end.since(stopped_at).min(END_GRACE_MAX),
                 (None, Some(validity)) => old_end.max(now + validity.min(END_GRACE_MAX)),
                 (None, None) => old_end,
             };
-            let stale_at = old
-                .stale_at
-                .or(seconds(old_end))
-                .filter(|_| end > old_end || old.stale_at.is_some());
-            let has_expired = stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0);
+            // The first extension records the alert's own end, and later ones keep that.
+            let stale_at = match old.stale_at {
+                None if end > old_end => seconds(old_end),
+                recorded => recorded,
+            };
+            let has_expired = stale_at.is_some_and(|at| i64::from(at.get()) <= unix_seconds(now));
 
             alerts.set_end(id, end, now);
             alerts.get_mut(id).expect("just seen").restored =
@@ -301,7 +314,8 @@ impl Downtime {
 
     /// Lets a fork continue the warm-up for restored alerts.
     pub(super) fn continue_warm_up(&mut self, now: Now, until: Timestamp) {
-        (self.period, self.runs) = (now.wall..now.wall, Runs::new(now));
+        self.period = now.wall..now.wall;
+        self.runs = Runs::new(now);
         self.awaits_posts_until = now.instant + until.since(now.wall);
     }
 
@@ -317,7 +331,7 @@ impl Downtime {
         let Some(all) = &mut self.new_starts else { return };
         if let Some(end) = update.before.end_during_downtime(starts_at.at, now) {
             all.insert(update.id, NewStart { fingerprint, starts_at, end });
-        } else if all.get(&update.id).is_some_and(|it| starts_at.at <= it.end.at) {
+        } else if all.get(&update.id).is_some_and(|new_start| starts_at.at <= new_start.end.at) {
             // The other sender of a pair has seen it fire throughout.
             all.remove(&update.id);
         }
@@ -337,7 +351,7 @@ impl Downtime {
     /// when the last firing post expires, and at the end of the warm-up at the latest.
     pub(in crate::engine) fn resent_by(&self, now: Now, hash: u64, alert: &Alert) -> Instant {
         let last_post = if firing::is_posted_resolved(alert) {
-            self.last_firing_posts.get(&hash).map(|it| (it.at, it.ends_at))
+            self.last_firing_posts.get(&hash).map(|post| (post.at, post.ends_at))
         } else {
             Some((alert.updated_at, alert.ends_at.at))
         };
@@ -352,11 +366,12 @@ impl Downtime {
 
     #[inline]
     pub(super) fn take_new_starts(&mut self) -> Option<BTreeMap<AlertId, NewStart>> {
-        self.new_starts.as_mut().filter(|it| !it.is_empty()).map(core::mem::take)
+        self.new_starts.as_mut().filter(|starts| !starts.is_empty()).map(core::mem::take)
     }
 
     /// Prepares the replay of a process that started at this time.
     pub(super) fn begin_replay(&mut self, started_at: Timestamp) {
-        (self.started_at, self.new_starts) = (started_at, None);
+        self.started_at = started_at;
+        self.new_starts = None;
     }
 }

@@ -11,9 +11,16 @@ const UNCOUNTED: i64 = 0;
 #[derive(Debug, Default)]
 pub(super) struct Expiries {
     counts: BTreeMap<i64, u32>,
-    /// The last move, and how often it is still to be applied. The alerts of one post usually share
-    /// it.
-    last: ([i64; 2], u32),
+    /// The last move, which is not in `counts` yet. The alerts of one post usually share it.
+    last: Move,
+}
+
+/// A move of some alerts' ends from one second to another.
+#[derive(Debug, Default)]
+struct Move {
+    from: i64,
+    to: i64,
+    count: u32,
 }
 
 /// Returns the first whole Unix second after a time.
@@ -25,12 +32,13 @@ impl Expiries {
     /// Moves the end of one alert.
     #[inline]
     pub(super) fn shift(&mut self, from: Option<Timestamp>, to: Option<Timestamp>) {
-        let seconds = [from.map_or(UNCOUNTED, second_after), to.map_or(UNCOUNTED, second_after)];
-        if seconds != self.last.0 {
+        let from = from.map_or(UNCOUNTED, second_after);
+        let to = to.map_or(UNCOUNTED, second_after);
+        if from != self.last.from || to != self.last.to {
             self.apply_last();
-            self.last.0 = seconds;
+            self.last = Move { from, to, count: 0 };
         }
-        self.last.1 = self.last.1.saturating_add(1);
+        self.last.count = self.last.count.saturating_add(1);
     }
 
     /// Returns whether an alert has expired since the last call.
@@ -41,11 +49,11 @@ impl Expiries {
     }
 
     fn apply_last(&mut self) {
-        let ([from, to], count) = core::mem::take(&mut self.last);
+        let Move { from, to, count } = core::mem::take(&mut self.last);
         if to != UNCOUNTED {
             let total = self.counts.entry(to).or_default();
             *total = total.saturating_add(count);
         }
-        self.counts.entry(from).and_modify(|it| *it = it.saturating_sub(count));
+        self.counts.entry(from).and_modify(|total| *total = total.saturating_sub(count));
     }
 }

@@ -43,7 +43,8 @@ impl State {
         mut on_created: impl FnMut(&Group, &Tree),
     ) {
         let entry = self.alerts.get(id).expect("the caller stored it");
-        let (starts_at, fires) = (entry.alert.starts_at.at, !entry.alert.is_resolved(now.wall));
+        let starts_at = entry.alert.starts_at.at;
+        let fires = !entry.alert.is_resolved(now.wall);
         let mut joined = 0;
         for &route in &*entry.routes {
             let route = self.config.tree.route(route);
@@ -88,8 +89,9 @@ impl State {
         for route in entry.routes.iter().map(|&route| self.config.tree.route(route)) {
             if let Some(group) = self.groups.find(route, &entry.alert.labels) {
                 let due_at = firing::start(&entry.alert) + route.group_wait;
-                let turn = self.groups.pace(group, now.instant);
-                self.groups.schedule_flush(group, turn.max(now.instant + due_at.since(now.wall)));
+                let earliest = self.groups.pace(group, now.instant);
+                self.groups
+                    .schedule_flush(group, earliest.max(now.instant + due_at.since(now.wall)));
             }
         }
     }
@@ -179,20 +181,20 @@ impl State {
             routes: &entry.routes,
         });
         let change = self.groups.compare(&old.tree, &self.config.tree, routed);
-        let moved: Vec<(Arc<str>, Arc<str>, Arc<str>)> = {
+        let moved: Vec<MovedGroup> = {
             let moved = |next| moved(&self.groups, &self.config.tree, next);
             change.rekeyed.iter().filter_map(moved).collect()
         };
         let mut ended = change.dropped.clone();
         ended.sort_unstable();
         self.groups.reroute(now, &self.config.tree, change);
-        for (receiver, from, to) in moved {
-            log.copy(now.wall, &self.config, &receiver, (&from, &to));
+        for MovedGroup { receiver, from, to } in moved {
+            log.copy(now.wall, &self.config, &receiver, &from, &to);
             // A later reload may bring back a step that this one removes.
             if old.extensions().steps.named(&receiver)
                 != self.config.extensions().steps.named(&receiver)
             {
-                log.copy(now.wall, old, &receiver, (&from, &to));
+                log.copy(now.wall, old, &receiver, &from, &to);
             }
         }
         for id in ids {
@@ -221,7 +223,8 @@ impl State {
     pub(in crate::engine) fn compare_groups(&self, config: &Config) -> Change {
         let alerts = self.alerts.iter().filter(|(_, entry)| entry.groups > 0);
         let mut routes: Vec<(AlertId, Arc<[RouteId]>)> = Vec::with_capacity(self.alerts.len());
-        let (mut lists, mut found) = (RouteLists::default(), Vec::new());
+        let mut lists = RouteLists::default();
+        let mut found = Vec::new();
         for (id, entry) in alerts {
             found.clear();
             config.tree.matches(&entry.alert.labels, &mut found);
@@ -246,11 +249,11 @@ impl State {
         fx: &mut Effects,
     ) {
         log.carry_over_groups(&self.lend(now), old);
-        let ended = self.alerts.iter().filter(|(_, it)| is_outside(now.wall, it));
+        let ended = self.alerts.iter().filter(|(_, entry)| is_outside(now.wall, entry));
         let ended: Vec<AlertId> = ended.map(|(id, _)| id).collect();
         self.adopt_entries(now, &ended, log, !has_peers, fx);
         // An entry from two configurations ago has brought an alert back, and may be out of date.
-        if ended.iter().filter_map(|id| self.alerts.get(*id)).any(|it| it.groups > 0) {
+        if ended.iter().filter_map(|id| self.alerts.get(*id)).any(|entry| entry.groups > 0) {
             log.carry_over_groups(&self.lend(now), old);
         }
     }
@@ -268,7 +271,7 @@ impl State {
         let mut groups = EntryGroups::of(&self.lend(now), log);
         log.adopt_moved(&self.lend(now), ended, &groups);
         for &id in ended {
-            if self.alerts.get(id).is_some_and(|it| log.is_open_anywhere(&self.config, it)) {
+            if self.alerts.get(id).is_some_and(|entry| log.is_open_anywhere(&self.config, entry)) {
                 self.place(now, id, fx, |_, _| {});
             }
         }
@@ -284,9 +287,16 @@ impl State {
     }
 }
 
-/// Returns the receiver, the old key and the new key of a group that moves to another route.
-fn moved(groups: &Groups, tree: &Tree, next: &Next) -> Option<(Arc<str>, Arc<str>, Arc<str>)> {
+/// A group that moves to another route, with its old and its new group key.
+struct MovedGroup {
+    receiver: Arc<str>,
+    from: Arc<str>,
+    to: Arc<str>,
+}
+
+fn moved(groups: &Groups, tree: &Tree, next: &Next) -> Option<MovedGroup> {
     let route = tree.route(next.route);
-    let old = groups.get(next.id?)?.key.clone();
-    Some((route.receiver.clone(), old, Arc::from(route.group_key(&next.labels))))
+    let from = groups.get(next.id?)?.key.clone();
+    let to = Arc::from(route.group_key(&next.labels));
+    Some(MovedGroup { receiver: route.receiver.clone(), from, to })
 }

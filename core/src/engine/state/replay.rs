@@ -25,21 +25,25 @@ impl State {
         timers: &[Timer],
         states: &[AlertState],
     ) -> Vec<(GroupId, Timestamp)> {
-        let timers: BTreeMap<GroupMark, &Timer> = timers.iter().map(|it| (it.mark, it)).collect();
+        let timers: BTreeMap<GroupMark, &Timer> =
+            timers.iter().map(|timer| (timer.mark, timer)).collect();
         let muted: BTreeSet<u64> =
-            states.iter().filter(|it| it.is_muted).map(|it| it.hash).collect();
+            states.iter().filter(|state| state.is_muted).map(|state| state.hash).collect();
         let config = self.config.clone();
-        let restored = states.iter().filter(|it| it.restored.is_unconfirmed);
-        let restored: BTreeSet<u64> = restored.map(|it| it.hash).collect();
+        let restored = states.iter().filter(|state| state.restored.is_unconfirmed);
+        let restored: BTreeSet<u64> = restored.map(|state| state.hash).collect();
         for id in (0..self.alerts.end()).map(AlertId) {
-            let posted = self.alerts.get_mut(id).filter(|it| !restored.contains(&it.nflog_hash));
-            posted.into_iter().for_each(|it| it.restored = Restored::default());
+            if let Some(entry) = self.alerts.get_mut(id)
+                && !restored.contains(&entry.nflog_hash)
+            {
+                entry.restored = Restored::default();
+            }
         }
         let is_renewed =
-            |it: &&AlertState| it.ends_at > now.wall && it.restored == Restored::default();
+            |state: &&AlertState| state.ends_at > now.wall && state.restored == Restored::default();
         self.extend_alerts(
             now,
-            &Vec::from_iter(states.iter().filter(|it| !is_renewed(it)).copied()),
+            &Vec::from_iter(states.iter().filter(|state| !is_renewed(state)).copied()),
         );
         self.groups = self.groups.emptied();
         for id in (0..self.alerts.end()).map(AlertId) {
@@ -54,7 +58,7 @@ impl State {
             for route in entry.routes.iter().map(|route| config.tree.route(*route)) {
                 let timer = timers.get(&resume::mark(route, &route.group_labels(&alert.labels)));
                 if !alert.is_resolved(now.wall)
-                    || timer.is_some_and(|it| it.resolved.contains(&entry.nflog_hash))
+                    || timer.is_some_and(|timer| timer.resolved.contains(&entry.nflog_hash))
                 {
                     self.groups.place(now, route, id, &alert.labels, alert.starts_at.at);
                     entry.groups += 1;
@@ -64,7 +68,8 @@ impl State {
         let mut flushing = Vec::new();
         let instant = |at: Timestamp| (now.instant + at.since(now.wall)).before(now.wall.since(at));
         for (id, group) in self.groups.snapshot().iter() {
-            let (id, route) = (GroupId(id), config.tree.route(group.route));
+            let id = GroupId(id);
+            let route = config.tree.route(group.route);
             let Some(timer) = timers.get(&resume::mark(route, &group.labels)) else { continue };
             let phase = timer.other_phase.map(|first| first.map(instant));
             self.groups.resume(id, instant(timer.next_flush).max(now.instant), timer.flushes);
@@ -111,19 +116,19 @@ impl State {
     /// Gives alerts the ends that they got after a start or a pause.
     pub(in crate::engine) fn extend_alerts(&mut self, now: Now, alerts: &[AlertState]) {
         let mut ids = Map::new();
-        self.alerts.iter().for_each(|(id, entry)| _ = ids.insert(entry.nflog_hash, id));
+        for (id, entry) in self.alerts.iter() {
+            ids.insert(entry.nflog_hash, id);
+        }
         for state in alerts {
             let Some(&id) = ids.get(&state.hash) else { continue };
             self.alerts.set_end(id, state.ends_at, now.wall);
             let entry = self.alerts.get_mut(id).expect("just listed");
-            (entry.alert.updated_at, entry.alert.timeout) = (state.updated_at, state.timeout);
-            let at_stop = entry.restored.at_stop;
-            let at_stop = if state.is_muted && state.restored.is_unconfirmed && !at_stop.was_muted()
-            {
-                AtStop::Muted
-            } else {
-                at_stop
-            };
+            entry.alert.updated_at = state.updated_at;
+            entry.alert.timeout = state.timeout;
+            let mut at_stop = entry.restored.at_stop;
+            if state.is_muted && state.restored.is_unconfirmed && !at_stop.was_muted() {
+                at_stop = AtStop::Muted;
+            }
             entry.restored = Restored { at_stop, ..state.restored };
         }
     }

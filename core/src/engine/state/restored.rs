@@ -1,4 +1,4 @@
-//! Restored alerts: after a start or a pause, an alert is only a memory until it is posted again.
+//! Restored alerts: after a start or a pause, an alert is unconfirmed until it is posted again.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -72,14 +72,25 @@ impl State {
     ) -> (Vec<AlertId>, Timestamp) {
         let posted_at = alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
         let restored = self.alerts.restore(alerts, now);
-        restored.iter().for_each(|id| self.index_alert(*id));
-        let graces = self.config.extensions().heartbeats.as_slice().iter().map(|it| it.grace());
+        for &id in &restored {
+            self.index_alert(id);
+        }
+        let graces = self
+            .config
+            .extensions()
+            .heartbeats
+            .as_slice()
+            .iter()
+            .map(|heartbeat| heartbeat.grace());
         let has_rules = !self.config.inhibit_rules.is_empty();
         self.downtime.restore_runs(timers, has_rules, graces.max().unwrap_or_default());
         // Earlier releases did not record when they stopped running.
         let last_run = LastRun::find(timers);
-        last_run.inspect(|it| Downtime::restore(&mut self.alerts, *it, timers));
-        (restored, last_run.map_or(logged_at, |it| it.until).max(posted_at).min(now))
+        if let Some(last_run) = last_run {
+            Downtime::restore(&mut self.alerts, last_run, timers);
+        }
+        let stopped_at = last_run.map_or(logged_at, |run| run.until).max(posted_at).min(now);
+        (restored, stopped_at)
     }
 
     /// Takes the wake-ups for expiring alerts that are due. Returns `None` without one, else
@@ -137,14 +148,21 @@ impl State {
         stopped_at: Timestamp,
         log: &NotificationLog,
     ) -> Vec<(AlertId, AtStop)> {
-        let (config, alerts, scratch) = (&self.config, &self.alerts, &mut self.scratch.muting);
-        let (silences, inhibitor) = (self.silences.table(), self.inhibitor.index());
+        let config = &self.config;
+        let alerts = &self.alerts;
+        let scratch = &mut self.scratch.muting;
+        let silences = self.silences.table();
+        let inhibitor = self.inhibitor.index();
         // After a kill, a silence can be the last sign of life.
-        let until =
-            silences.iter().map(|it| it.updated_at).fold(stopped_at, Timestamp::max).min(now);
+        let until = silences
+            .iter()
+            .map(|silence| silence.updated_at)
+            .fold(stopped_at, Timestamp::max)
+            .min(now);
         let fires = |entry: &Entry| !entry.alert.is_resolved(stopped_at);
-        let stale = alerts.iter().filter(|(_, it)| it.restored.stale_at.is_some() && fires(it));
-        let earliest = stale.map(|(_, it)| it.alert.updated_at).fold(until, Timestamp::min);
+        let stale =
+            alerts.iter().filter(|(_, entry)| entry.restored.stale_at.is_some() && fires(entry));
+        let earliest = stale.map(|(_, entry)| entry.alert.updated_at).fold(until, Timestamp::min);
         let silences = silences.reaching_back_to(earliest);
         let mut sources =
             inhibitor.query(|id| alerts.get(id).is_some_and(fires), &mut scratch.inhibit);
@@ -157,16 +175,7 @@ impl State {
                 {
                     return 0;
                 }
-                let routes = entry.routes.iter().map(|it| config.tree.route(*it));
-                let unmuted = routes.filter(|it| config.muted_by(it, at).is_empty());
-                // Twin routes that select the same person share one log entry.
-                let is_on_call =
-                    |it: &Route| config.extensions().schedules.target(&it.receiver).is_some();
-                let has_twin = |(index, it): &(usize, &Route)| {
-                    let mut earlier = unmuted.clone().take(*index);
-                    is_on_call(it) && earlier.any(|other| other.key == it.key && is_on_call(other))
-                };
-                unmuted.clone().enumerate().filter(|it| !has_twin(it)).count()
+                count_unmuted_routes(config, entry, at)
             };
             let routes = unmuted_routes(until);
             // An alert that has gone stale in the last run keeps its state from the run before,
@@ -175,33 +184,41 @@ impl State {
                 entry.is_stale(stopped_at) && unmuted_routes(entry.alert.updated_at) == 0;
             let was_inhibited = || {
                 let at = entry.alert.updated_at;
-                let fired = |it: &Entry| it.alert.starts_at.at <= at && !it.alert.is_resolved(at);
+                let fired = |source: &Entry| {
+                    source.alert.starts_at.at <= at && !source.alert.is_resolved(at)
+                };
                 let scratch = &mut Default::default();
                 let mut sources = inhibitor.query(|id| alerts.get(id).is_some_and(fired), scratch);
                 sources.inhibited_by(labels).is_some()
             };
-            match deliveries.get(&entry.nflog_hash) {
-                _ if sources.inhibited_by(labels).is_some() => AtStop::Inhibited,
-                _ if routes == 0 => AtStop::Muted,
-                Some(&(count, at))
-                    if count >= routes
-                        && firing::started_by(entry, at)
-                        && (!was_muted || at > entry.alert.updated_at) =>
-                {
-                    AtStop::Delivered
-                }
-                _ if was_muted => AtStop::Muted,
-                _ if entry.is_stale(stopped_at) && was_inhibited() => AtStop::Inhibited,
-                _ => AtStop::Undelivered,
+            let was_delivered = || {
+                deliveries.get(&entry.nflog_hash).is_some_and(|delivered| {
+                    delivered.groups >= routes
+                        && firing::started_by(entry, delivered.last_at)
+                        && (!was_muted || delivered.last_at > entry.alert.updated_at)
+                })
+            };
+            if sources.inhibited_by(labels).is_some() {
+                AtStop::Inhibited
+            } else if routes == 0 {
+                AtStop::Muted
+            } else if was_delivered() {
+                AtStop::Delivered
+            } else if was_muted {
+                AtStop::Muted
+            } else if entry.is_stale(stopped_at) && was_inhibited() {
+                AtStop::Inhibited
+            } else {
+                AtStop::Undelivered
             }
         };
         let mut states = Vec::with_capacity(alerts.len());
-        states.extend(alerts.iter().filter(|(_, it)| fires(it)).map(|(id, it)| {
+        states.extend(alerts.iter().filter(|(_, entry)| fires(entry)).map(|(id, entry)| {
             // A pause keeps the reason for which an alert has been held since the start.
-            let before = it.restored.at_stop;
+            let before = entry.restored.at_stop;
             let stays =
-                before == AtStop::Inhibited || before.was_muted() && it.is_stale(stopped_at);
-            (id, if stays { before } else { state(it) })
+                before == AtStop::Inhibited || (before.was_muted() && entry.is_stale(stopped_at));
+            (id, if stays { before } else { state(entry) })
         }));
         states
     }
@@ -218,10 +235,12 @@ impl State {
         id: AlertId,
         new: &NewStart,
     ) -> bool {
-        let entry = self.alerts.get_mut(id);
-        let entry =
-            entry.filter(|it| it.fingerprint == new.fingerprint && !it.alert.is_resolved(now));
-        entry.map(|it| it.alert.starts_at = new.starts_at).is_some()
+        let Some(entry) = self.alerts.get_mut(id) else { return false };
+        if entry.fingerprint != new.fingerprint || entry.alert.is_resolved(now) {
+            return false;
+        }
+        entry.alert.starts_at = new.starts_at;
+        true
     }
 
     /// Prepares the replay of a process that started at this time.
@@ -230,23 +249,52 @@ impl State {
     }
 }
 
+/// Counts the routes of an alert that no time interval mutes `at` a time. Twin routes that select
+/// the same person share one log entry, and count once.
+fn count_unmuted_routes(config: &Config, entry: &Entry, at: Timestamp) -> usize {
+    let routes = entry.routes.iter().map(|route| config.tree.route(*route));
+    let unmuted = routes.filter(|route| config.muted_by(route, at).is_empty());
+    let is_on_call =
+        |route: &Route| config.extensions().schedules.target(&route.receiver).is_some();
+    let has_earlier_twin = |index: usize, route: &Route| {
+        let mut earlier = unmuted.clone().take(index);
+        is_on_call(route) && earlier.any(|other| other.key == route.key && is_on_call(other))
+    };
+    unmuted.clone().enumerate().filter(|&(index, route)| !has_earlier_twin(index, route)).count()
+}
+
+/// The deliveries of one alert as firing.
+struct Delivered {
+    groups: usize,
+    last_at: Timestamp,
+}
+
 /// Returns in how many groups each alert was delivered as firing to the receiver of a route, and
 /// when last. The routes may have changed since, so their keys cannot be compared.
-fn deliveries(config: &Config, log: &NotificationLog) -> Map<u64, (usize, Timestamp)> {
-    let steps = config.extensions().escalations.iter().flat_map(|it| &it.steps);
-    let mut steps: BTreeSet<&str> = steps.map(|it| &*it.receiver).collect();
-    config.tree.iter().for_each(|route| _ = steps.remove(&*route.receiver));
-    let (mut found, mut last) = (Map::new(), None);
+fn deliveries(config: &Config, log: &NotificationLog) -> Map<u64, Delivered> {
+    let steps = config.extensions().escalations.iter().flat_map(|escalation| &escalation.steps);
+    let mut step_only_receivers: BTreeSet<&str> = steps.map(|step| &*step.receiver).collect();
+    for route in config.tree.iter() {
+        step_only_receivers.remove(&*route.receiver);
+    }
+    let mut found = Map::new();
+    let mut previous = None;
     found.reserve(log.entries().len());
     for (key, entry) in log.entries().all() {
         // One integration stands for its receiver: what the others lack is pending.
         let group = (&key.group_key, &key.receiver);
-        if last.replace(group) == Some(group) || is_digest(group.0) || steps.contains(&**group.1) {
+        let is_further_integration = previous.replace(group) == Some(group);
+        if is_further_integration
+            || is_digest(&key.group_key)
+            || step_only_receivers.contains(&*key.receiver)
+        {
             continue;
         }
         for &hash in &*entry.firing {
-            let (count, at) = found.get_or_insert_with(hash, || (0, entry.timestamp));
-            (*count, *at) = (*count + 1, entry.timestamp.max(*at));
+            let first = || Delivered { groups: 0, last_at: entry.timestamp };
+            let delivered = found.get_or_insert_with(hash, first);
+            delivered.groups += 1;
+            delivered.last_at = entry.timestamp.max(delivered.last_at);
         }
     }
     found

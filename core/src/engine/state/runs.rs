@@ -38,21 +38,22 @@ impl Runs {
     /// Continues the runs among the stored timers. This one `counts_for` a period.
     pub(super) fn restore(&mut self, timers: &[(GroupMark, GroupState)], counts_for: Duration) {
         let mut all = Vec::from_iter(timers.iter().filter_map(RunLength::decode));
-        all.sort_unstable_by_key(|it| Reverse(it.number));
-        let number = all.first().map_or(0, |it| it.number.saturating_add(1));
-        let short = all.into_iter().take_while(|it| it.millis < u32::MAX);
+        all.sort_unstable_by_key(|run| Reverse(run.number));
+        let number = all.first().map_or(0, |run| run.number.saturating_add(1));
+        let short = all.into_iter().take_while(|run| run.millis < u32::MAX);
         self.earlier = short.take(RunLength::SLOTS as usize - 1).collect();
         self.counts_for = counts_for;
         if !counts_for.is_zero() || !self.earlier.is_empty() {
-            (self.number, self.next_write) = (Some(number), Some(self.started.instant));
+            self.number = Some(number);
+            self.next_write = Some(self.started.instant);
         }
     }
 
     /// Returns how much of a `period` the runs `since` a time have served, without this one.
     pub(super) fn served(&self, period: Duration, since: Timestamp) -> Duration {
-        let runs = self.earlier.iter().take_while(|it| it.started_at >= since);
-        let lengths = runs.map(|it| Duration::from_millis(it.millis.into()));
-        lengths.map_while(|it| RunLength::share(it, period)).sum::<Duration>().min(period)
+        let runs = self.earlier.iter().take_while(|run| run.started_at >= since);
+        let lengths = runs.map(|run| Duration::from_millis(run.millis.into()));
+        lengths.map_while(|length| RunLength::share(length, period)).sum::<Duration>().min(period)
     }
 
     pub(super) const fn next_write(&self) -> Option<Instant> {
@@ -69,11 +70,16 @@ impl Runs {
 
     /// Returns the records for a checkpoint, that of this run first.
     pub(super) fn records(&self, now: Instant) -> impl Iterator<Item = (GroupMark, GroupState)> {
-        let length = Some(now.since(self.started.instant)).filter(|it| *it < self.counts_for);
-        let millis = length.and_then(|it| u32::try_from(it.as_millis()).ok()).unwrap_or(u32::MAX);
+        let length = now.since(self.started.instant);
+        // `u32::MAX` marks a run that has outlasted every wait. The earlier runs no longer count.
+        let millis = if length < self.counts_for {
+            u32::try_from(length.as_millis()).unwrap_or(u32::MAX)
+        } else {
+            u32::MAX
+        };
         let started_at = self.started.wall;
         let own = self.number.map(|number| RunLength { number, started_at, millis: millis.max(1) });
-        let earlier = self.earlier.iter().copied().filter(move |_| millis < u32::MAX);
-        own.into_iter().chain(earlier).map(RunLength::encode)
+        let earlier: &[RunLength] = if millis < u32::MAX { &self.earlier } else { &[] };
+        own.into_iter().chain(earlier.iter().copied()).map(RunLength::encode)
     }
 }

@@ -34,7 +34,9 @@ impl State {
 
     /// Flushes every group now, even one in its `group_wait`.
     pub(in crate::engine) fn flush_all(&mut self, now: Now) {
-        (0..self.groups.end()).for_each(|id| self.groups.force_flush(GroupId(id), now.instant));
+        for id in 0..self.groups.end() {
+            self.groups.force_flush(GroupId(id), now.instant);
+        }
     }
 
     /// Returns the persistent state of every group under a configuration, ascending.
@@ -78,7 +80,7 @@ impl State {
             states.insert(mark, state);
         }
         // Each lookup is a cache miss. In a short loop of its own, the CPU overlaps several.
-        let mark = |it: &Group| resume::mark(self.config.tree.route(it.route), &it.labels);
+        let mark = |group: &Group| resume::mark(self.config.tree.route(group.route), &group.labels);
         let marks: Vec<_> = self.groups.iter().map(|(id, group)| (id, mark(group))).collect();
         let found: Vec<_> = marks.iter().map(|(_, mark)| states.get(mark).copied()).collect();
         let mut resumed = Vec::with_capacity(marks.len());

@@ -26,7 +26,7 @@ impl Storage {
     ) {
         self.tokens.is_enabled = true;
         let accounts = deliveries.accounts_mut();
-        let err = match stored.map(|bytes| bytes.map_or(Ok(()), |it| accounts.restore(it))) {
+        let err = match stored.map(|bytes| bytes.map_or(Ok(()), |bytes| accounts.restore(bytes))) {
             Ok(Ok(())) => return,
             Ok(Err(error)) => {
                 self.tokens.foreign =

@@ -21,7 +21,7 @@ use crate::{
         effects::Effects,
         load_config,
         notification_log::NotificationLog,
-        notifier::{Notifier, receiver_tests::RECEIVER_TESTS_MAX},
+        notifier::{Notifier, RECEIVER_TESTS_MAX},
         observers::Observers,
         reloader::{Loading, Reloader},
         replication::Replication,

@@ -128,7 +128,9 @@ pub(super) fn encode(spans: &[Span], resource: &BTreeMap<String, String>) -> Vec
         });
         write_message(out, 2, |out| {
             write_message(out, 1, |out| write_bytes(out, 1, b"campana"));
-            spans.iter().for_each(|span| write_message(out, 2, |out| write_span(out, span)));
+            for span in spans {
+                write_message(out, 2, |out| write_span(out, span));
+            }
         });
     });
     out

@@ -48,8 +48,8 @@ fn in_pieces(bytes: Vec<u8>, readable: usize) -> Result<Recovery, String> {
 fn collected_state_is_dropped_unless_a_later_record_needs_it() {
     let hash = |n| alert(n).labels.nflog_hash();
     let open = nflog::Entry::new(at(1), at(2), vec![hash(1)], vec![], Default::default());
-    let (owed, sent): (Arc<[u64]>, _) = ([hash(2)].into(), [hash(3)].into());
-    let pending = Pending { sent, ..Pending::new(at(2), owed) };
+    let (alerts, sent): (Arc<[u64]>, _) = ([hash(2)].into(), [hash(3)].into());
+    let pending = Pending { sent, ..Pending::new(at(2), alerts) };
     let pending = codec::encode_stored(None, Some(&pending), Duration::ZERO);
     let (ends_at, updated_at) = (Stamp::utc(at(9000)), at(5000));
     let renewal =

@@ -10,7 +10,7 @@ use crate::{
     template::{LinkStamp, ShortLink},
     time::Timestamp,
     ui::{
-        alert_parts::{episode_link, period, problem_list},
+        alert_parts::{episode_link, period, read_error_list},
         context::Context,
         filter::Filters,
         firing,
@@ -79,7 +79,7 @@ pub(super) fn page(
         p.soft { a href=(cx.link("/history", &[])) { "History" } }
         div.lead { h1 { (title) } p.soft { (cx.period(query.since, until)) } }
         (filter_problems(cx, filters, &history))
-        (problem_list(&history))
+        (read_error_list(&history))
         (gaps::describe(cx, &history, &history.gaps(query.since, until)))
         @if all.is_empty() { p.empty { "History has no record of these alerts in this period." } } @else {
             section.card aria-label="Firings" { ul.hitlist {

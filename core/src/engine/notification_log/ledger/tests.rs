@@ -32,7 +32,7 @@ fn describe(log: &mut NotificationLog) -> String {
     let deferred = Vec::from_iter(log.deferred(&key()).iter().map(|it| it.pending.clone()));
     let due = log.pop_newly_due().map(|it| it.1.parts().0);
     let firing = &log.get(&key()).expect("it has an entry").firing;
-    format!("{:?} since {since}, {deferred:?}, {firing:?}, {due:?}", log.owed(&key()))
+    format!("{:?} since {since}, {deferred:?}, {firing:?}, {due:?}", log.pending_alerts(&key()))
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn an_attempt_and_its_follow_up_are_kept_and_move_with_the_group() {
     log.apply(at(22), &key(), Cause::Moved(&other));
     let it = log.pending(&other).expect("it has moved");
     assert_eq!(
-        (&*it.owed, &*it.sent, it.since, it.follow_up),
+        (&*it.alerts, &*it.sent, it.since, it.follow_up),
         (&[2, 3][..], &[2][..], at(10), follow_up)
     );
     log.apply(at(23), &other, Cause::Failed);
@@ -85,6 +85,6 @@ fn an_entry_ends_a_contested_page_only_if_it_is_from_after_the_reloads() {
     for (second, firing, expected) in [(99, 2, &[2, 3][..]), (100, 3, &[2])] {
         let entry = Notified::new(at(second), at(3600), [firing].into(), [].into());
         log.put(at(second), &key(), entry, Change::Local);
-        assert_eq!(log.owed(&key()), expected);
+        assert_eq!(log.pending_alerts(&key()), expected);
     }
 }

@@ -186,10 +186,13 @@ impl Rig {
         self.finished.iter().map(|it| (it.end.clone(), it.attempts)).collect()
     }
 
-    /// Returns the numbers of alerts that the log has as owed and as delivered.
-    fn owed_and_delivered(&self) -> (usize, usize) {
+    /// Returns the numbers of alerts that the log has as pending and as delivered.
+    fn pending_and_delivered(&self) -> (usize, usize) {
         let key = key();
-        (self.log.owed(&key).len(), self.log.get(&key).map_or(0, |entry| entry.firing.len()))
+        (
+            self.log.pending_alerts(&key).len(),
+            self.log.get(&key).map_or(0, |entry| entry.firing.len()),
+        )
     }
 
     fn health(&self) -> health::State {
@@ -229,11 +232,11 @@ fn the_notifier_sends_a_flush_and_logs_it_after_the_response() {
     assert_eq!(rig.decisions, [Decision::Notify(Reason::FirstNotification)]);
     let body = String::from_utf8_lossy(&rig.requests[0].1.body).into_owned();
     assert!(body.contains(r#""labels":{"alertname":"A","job":"x"}"#), "{body}");
-    assert_eq!((rig.ends(), rig.owed_and_delivered()), (Vec::new(), (1, 0)));
+    assert_eq!((rig.ends(), rig.pending_and_delivered()), (Vec::new(), (1, 0)));
 
     rig.respond(200);
     assert!(!rig.notifier.has_pending() && rig.notifier.deadline().is_none());
-    assert_eq!((rig.ends(), rig.owed_and_delivered()), ([(DELIVERED, 1)].into(), (0, 1)));
+    assert_eq!((rig.ends(), rig.pending_and_delivered()), ([(DELIVERED, 1)].into(), (0, 1)));
 }
 
 #[test]
@@ -256,9 +259,9 @@ fn the_notifier_opens_one_delivery_per_group_and_integration() {
     rig.flush(2);
     post(&mut rig.state, "A", "y");
     assert!(!rig.flush(7));
-    assert_eq!(rig.owed_and_delivered(), (2, 0));
+    assert_eq!(rig.pending_and_delivered(), (2, 0));
     rig.respond(200);
-    assert_eq!(rig.owed_and_delivered(), (1, 1));
+    assert_eq!(rig.pending_and_delivered(), (1, 1));
 }
 
 #[test]
@@ -271,7 +274,7 @@ fn the_notifier_retries_a_temporary_failure_but_not_a_permanent_one() {
     rig.respond(400);
     assert!(matches!(rig.ends()[..], [(End::Failed { is_final: true, .. }, 2)]));
     assert!(rig.notifier.has_pending() && rig.notifier.deadline().is_none());
-    assert_eq!(rig.owed_and_delivered(), (1, 0));
+    assert_eq!(rig.pending_and_delivered(), (1, 0));
 }
 
 #[test]

@@ -1,0 +1,56 @@
+//! What the recipients of one group and integration lack.
+//!
+//! | Table | Who lacks what | Kept in |
+//! |---|---|---|
+//! | `Pending::alerts` | All recipients lack a page | The ledger of this member |
+//! | `Deferred::pending` | One mailbox or phone number lacks a page | The shared log entry |
+//! | `Deferred::outdated` | One of them lacks a resolution or a repeat | The shared log entry |
+//!
+//! [`Backlog`] reads the three as one, and `NotificationLog::apply` changes them. Nothing else makes
+//! a page due. An entry's unconfirmed alerts only say what the receiver may believe, a failed
+//! receipt is entered into these tables, and redials and missed calls only decide when they are
+//! tried again.
+
+use crate::nflog::{hashes::has, notified::Deferred};
+
+/// The alerts that the recipients under one key lack. All lists are ascending.
+#[derive(Clone, Copy)]
+pub(in crate::engine) struct Backlog<'a> {
+    /// The pages that every recipient lacks.
+    pub(in crate::engine) common: &'a [u64],
+    /// The recipients that lack something which the others have got.
+    pub(in crate::engine) deferred: &'a [Deferred],
+}
+
+impl<'a> Backlog<'a> {
+    pub(in crate::engine) const fn is_empty(self) -> bool {
+        self.common.is_empty() && self.deferred.is_empty()
+    }
+
+    /// Returns what one recipient lacks besides the common pages.
+    pub(in crate::engine) fn of(self, recipient: &str) -> Option<&'a Deferred> {
+        self.deferred.iter().find(|deferred| deferred.recipient == recipient)
+    }
+
+    /// Returns whether any recipient lacks the page of an alert.
+    pub(in crate::engine) fn has_page(self, hash: u64) -> bool {
+        has(self.common, hash) || self.deferred.iter().any(|deferred| has(&deferred.pending, hash))
+    }
+
+    /// Returns the alerts whose page any recipient lacks, unordered and with repetitions.
+    pub(in crate::engine) fn pages(self) -> impl Iterator<Item = u64> + 'a {
+        let single = self.deferred.iter().flat_map(|deferred| &deferred.pending);
+        self.common.iter().chain(single).copied()
+    }
+
+    /// As [`pages`](Self::pages), with the alerts of which a recipient has an outdated state.
+    pub(in crate::engine) fn alerts(self) -> impl Iterator<Item = u64> + 'a {
+        let outdated = self.deferred.iter().flat_map(|deferred| &deferred.outdated);
+        self.pages().chain(outdated.copied())
+    }
+
+    /// Returns whether a single recipient lacks anything about an alert that the others have got.
+    pub(in crate::engine) fn is_anyone_behind(self, hash: u64) -> bool {
+        self.deferred.iter().any(|deferred| deferred.lacks(hash))
+    }
+}

@@ -1,0 +1,47 @@
+//! The recipients of one attempt, if an integration has several mailboxes or phone numbers.
+
+use alloc::{collections::BTreeMap, string::String, vec::Vec};
+
+use campana_integrations::nflog::{DEFERRED, SKIPPED};
+
+use crate::nflog::Value;
+
+/// The data that an integration gets from the last log entry, and returns for the next one.
+pub(crate) type IntegrationData = BTreeMap<String, Value>;
+
+/// The recipients of one attempt.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Audience {
+    /// The integration as a whole, without these recipients.
+    AllBut(Vec<String>),
+    /// Only recipients that lack what the others have got.
+    FollowUp {
+        recipients: Vec<String>,
+        /// The resolved alerts that they get as firing, ascending.
+        revived: Vec<u64>,
+    },
+}
+
+impl Audience {
+    pub(crate) const fn is_follow_up(&self) -> bool {
+        matches!(self, Self::FollowUp { .. })
+    }
+
+    /// Passes the recipients to the integration.
+    pub(crate) fn write(&self, data: &mut IntegrationData) {
+        let (key, recipients) = match self {
+            Self::AllBut(skipped) => (SKIPPED, skipped),
+            Self::FollowUp { recipients, .. } => (DEFERRED, recipients),
+        };
+        data.insert(key.into(), Value::Str(recipients.join("\n")));
+    }
+}
+
+/// Takes the recipients that an attempt has not reached out of the integration's data.
+pub(crate) fn take_failed(data: &mut IntegrationData) -> Vec<String> {
+    data.remove(SKIPPED);
+    match data.remove(DEFERRED) {
+        Some(Value::Str(lines)) => lines.lines().map(String::from).collect(),
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,88 @@
+//! The outputs of the notifier.
+
+use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
+
+use super::{lease_message::LeaseMessage, verdict::Wait};
+use crate::{
+    client,
+    delivery::{Attempted, Effect, Finished},
+    hash::Fingerprint,
+    health::Checked,
+    history::{audit::AuditRecord, detail::IgnoredReply},
+    id::{CallId, DeliveryId},
+    nflog::{self, Key},
+    notify::NotificationAlert,
+    request::IntegrationTestResult,
+    time::{Instant, Timestamp},
+};
+
+/// An action for the engine to execute, or an event for it to report.
+#[derive(Debug)]
+pub(crate) enum Report {
+    /// An effect of a delivery, except [`Effect::Decide`].
+    Effect(Effect),
+    /// The notification log was consulted, and had an entry or not.
+    LookedUp(bool),
+    /// A notification is due, or is not needed.
+    Decided(DeliveryId, nflog::Decision),
+    /// A due notification has to wait.
+    Delayed(DeliveryId, Wait),
+    /// Nothing is pending under a key any more, although nothing was delivered.
+    Settled(Key),
+    NewError(Box<Attempted>, client::Cause),
+    Abandoned(Box<Abandoned>),
+    Undelivered(Box<Undelivered>),
+    Checked(Box<Checked>),
+    /// A reply has asked for an acknowledgement.
+    Audited(Box<AuditRecord>),
+    ReplyAccepted(Box<AcceptedReply>),
+    ReplyIgnored(Box<IgnoredReply>),
+    /// A step of an escalation was delivered.
+    Escalated(Key),
+    /// Submit the unanswered pages of a key again.
+    Redial(Key),
+    /// Submit a step again at this time, for a group that has not flushed yet.
+    RetryStep(Key, Instant),
+    TestFinished(Box<Finished>),
+    /// Gossip a lease.
+    GossipLease(Box<LeaseMessage>),
+    /// The receiver test of a call has ended.
+    Tested(CallId, Vec<IntegrationTestResult>),
+}
+
+/// Pending alerts that will never be delivered as firing.
+#[derive(Debug)]
+pub(crate) struct Abandoned {
+    pub(crate) key: Key,
+    pub(crate) alerts: Arc<[NotificationAlert]>,
+    pub(crate) reason: &'static str,
+}
+
+impl Abandoned {
+    /// Returns the error for history and `/explain`.
+    pub(crate) fn error(&self) -> String {
+        format!("abandoned: {}", self.reason)
+    }
+}
+
+/// A message that a service accepted and could not deliver.
+#[derive(Debug)]
+pub(crate) struct Undelivered {
+    pub(crate) key: Key,
+    /// The groups that have its alerts now. Those of a summary or after a reload are not in `key`.
+    pub(crate) group_keys: Vec<Arc<str>>,
+    pub(crate) alerts: Arc<[NotificationAlert]>,
+    pub(crate) error: String,
+    /// Whether a peer has read the receipt, and has counted the failure.
+    pub(crate) is_from_peer: bool,
+    /// The time of the message, if this receipt shows that it has reached nobody.
+    pub(crate) lost_at: Option<Timestamp>,
+}
+
+/// A reply that has created an acknowledgement.
+#[derive(Debug)]
+pub(crate) struct AcceptedReply {
+    pub(crate) receiver: Arc<str>,
+    pub(crate) id: Arc<str>,
+    pub(crate) alerts: Vec<Fingerprint>,
+}
