@@ -64,8 +64,8 @@ use self::{
     reloader::{Reloader, Trigger},
     replication::{LEAVE_WAIT, Replication},
     scheduler::{Scheduler, ShutdownStep, Task, task::TASK_BATCH_SIZE},
-    state::State,
-    storage::{Ack, Storage},
+    state::{State, WakeUp},
+    storage::{Ack, AppendOutcome, Storage},
     turn::{INPUTS_PER_TURN_MAX, LIGHT_WORK_PER_TURN_MAX},
 };
 use crate::{
@@ -217,10 +217,10 @@ impl Engine {
             self.notifier.catch_up(self.now.instant, now.instant);
         }
         let last_input_at = core::mem::replace(&mut self.now, now).wall;
-        if let Some(was_paused) = self.state.wake_up(now.wall)
+        if let Some(wake_up) = self.state.wake_up(now.wall)
             && self.phase() != Phase::Stopping
         {
-            self.on_wake_up(now, last_input_at, was_paused);
+            self.on_wake_up(now, last_input_at, wake_up);
         }
         if let Some(input) = self.reloader.postpone(input) {
             self.take(now, input);
@@ -444,11 +444,11 @@ impl Engine {
     }
 
     /// Handles a wake-up that was set for the time at which alerts expire.
-    fn on_wake_up(&mut self, now: Now, last_input_at: Timestamp, was_paused: bool) {
-        if was_paused {
+    fn on_wake_up(&mut self, now: Now, last_input_at: Timestamp, wake_up: WakeUp) {
+        if wake_up == WakeUp::AfterPause {
             // Senders could not renew their alerts while the process was paused.
             let has_changed = self.resume_alerts(now, last_input_at, last_input_at);
-            self.report(now, &Observation::Extended(has_changed));
+            self.report(now, &Observation::Extended { has_changed });
         } else if self.state.take_expired(now.wall) {
             // Without this record, a restart would extend the expired alert as one that was still
             // firing when the process stopped.
@@ -920,11 +920,10 @@ impl Engine {
     }
 
     fn on_appended(&mut self, now: Now, id: AppendId, result: Result<(), String>) {
-        let Some(has_succeeded) = self.storage.on_appended(now.instant, id, result) else {
-            return self.ignore("append", id.0);
-        };
-        if !has_succeeded {
-            return self.on_journal_failed(now);
+        match self.storage.on_appended(now.instant, id, result) {
+            AppendOutcome::UnknownId => return self.ignore("append", id.0),
+            AppendOutcome::Failed => return self.on_journal_failed(now),
+            AppendOutcome::Succeeded => {}
         }
         self.storage.release_acks(now.instant, &mut self.effects);
         if self.storage.is_journal_full(self.state.alerts().len()) && self.phase() == Phase::Running

@@ -210,6 +210,8 @@ impl Store {
         times: (Stamp, Stamp, bool),
         now: Timestamp,
     ) -> Result<Upserted, Rejected> {
+        let (starts_at, ends_at, end_is_timeout) = times;
+        let times = AlertTimes { starts_at, ends_at, end_is_timeout };
         Ok(match self.post(known, posted, times, now)? {
             Update { id, transition: Transition::New, .. } => Upserted::New(id),
             Update { id, old_annotations: Some(_), .. } => Upserted::Known(id, Change::Life),
@@ -223,12 +225,13 @@ impl Store {
         &mut self,
         known: Option<AlertId>,
         posted: &PostedRef<'_>,
-        (starts_at, ends_at, timeout): (Stamp, Stamp, bool),
+        times: AlertTimes,
         now: Timestamp,
     ) -> Result<Update, Rejected> {
         if let Some(id) = known.or_else(|| self.find(posted.fingerprint, posted.labels)) {
-            return self.merge(id, posted, (starts_at, ends_at, timeout), now);
+            return self.merge(id, posted, times, now);
         }
+        let AlertTimes { starts_at, ends_at, end_is_timeout } = times;
         let alert = Alert {
             labels: Labels::from_packed(posted.labels),
             annotations: shared_set(posted.annotations, &mut self.last_annotations),
@@ -236,7 +239,7 @@ impl Store {
             starts_at,
             ends_at,
             updated_at: now,
-            timeout,
+            timeout: end_is_timeout,
         };
         if !self.limit.admit(&alert.labels, posted.fingerprint, None, ends_at.at, now) {
             return Err(Rejected::NameLimit { max: self.limit.max() });
@@ -423,9 +426,10 @@ impl Store {
         &mut self,
         id: AlertId,
         posted: &PostedRef<'_>,
-        (starts_at, ends_at, timeout): (Stamp, Stamp, bool),
+        times: AlertTimes,
         now: Timestamp,
     ) -> Result<Update, Rejected> {
+        let AlertTimes { starts_at, ends_at, end_is_timeout } = times;
         let entry = self.entries.get_mut(id.0).expect("find returned it");
         let before = LastPost::of(entry);
         let transition = Transition::of(&entry.alert, ends_at.at > now, now);
@@ -449,13 +453,13 @@ impl Store {
         if entry.groups == 0 && matches!(transition, Transition::Refired(_)) {
             entry.mark = Mark::Unprocessed;
         }
-        let mut change = change_of(old, (starts_at, ends_at, timeout), now);
+        let mut change = change_of(old, AlertTimes { starts_at, ends_at, end_is_timeout }, now);
         let is_resend = transition == Transition::Renewed
             && change != Change::Life
             && before.is_resent(posted.starts_at, ends_at.at, now);
         old.starts_at = starts_at;
         old.ends_at = ends_at;
-        old.timeout = timeout;
+        old.timeout = end_is_timeout;
         // A wall clock that jumped back must not make the newer post look older.
         // A flush in progress recognizes by this time that its resolved alert fires again.
         let is_refired = matches!(transition, Transition::Refired(_));
@@ -552,17 +556,49 @@ fn shared_set(packed: &[u8], last: &mut Labels) -> Labels {
 }
 
 /// Classifies the change that new times make to an alert.
-fn change_of(old: &Alert, (start, end, timeout): (Stamp, Stamp, bool), now: Timestamp) -> Change {
+fn change_of(old: &Alert, new: AlertTimes, now: Timestamp) -> Change {
+    let AlertTimes { starts_at, ends_at, end_is_timeout } = new;
     let was_resolved = old.is_resolved(now);
-    let is_resolved = end.at <= now;
-    if old.starts_at != start || old.timeout != timeout || was_resolved != is_resolved {
+    let is_resolved = ends_at.at <= now;
+    if old.starts_at != starts_at || old.timeout != end_is_timeout || was_resolved != is_resolved {
         Change::Life
-    } else if old.ends_at == end {
+    } else if old.ends_at == ends_at {
         Change::Nothing
-    } else if is_resolved || end.at < old.ends_at.at {
+    } else if is_resolved || ends_at.at < old.ends_at.at {
         Change::Life
     } else {
         Change::End
+    }
+}
+
+/// The start and end of a posted alert, with defaults for those that the client omitted.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct AlertTimes {
+    pub(crate) starts_at: Stamp,
+    pub(crate) ends_at: Stamp,
+    /// Whether the client gave no end, so that `ends_at` comes from `resolve_timeout`.
+    pub(crate) end_is_timeout: bool,
+}
+
+impl AlertTimes {
+    /// Fills in the times that a client omitted, as described at [`times`].
+    pub(crate) fn new(
+        starts_at: Option<Stamp>,
+        ends_at: Option<Stamp>,
+        resolve_timeout: Duration,
+        now: Timestamp,
+    ) -> Result<Self, &'static str> {
+        let is_given = |stamp: &Stamp| !stamp.at.is_zero();
+        let given_end = ends_at.filter(is_given);
+        let starts_at = starts_at.filter(is_given).or(given_end).unwrap_or(Stamp::utc(now));
+        let (ends_at, end_is_timeout) = match given_end {
+            Some(end) => (end, false),
+            None => (Stamp::utc(now + resolve_timeout), true),
+        };
+        if ends_at.at < starts_at.at {
+            return Err("start time must be before end time");
+        }
+        Ok(Self { starts_at, ends_at, end_is_timeout })
     }
 }
 
@@ -577,18 +613,8 @@ pub fn times(
     resolve_timeout: Duration,
     now: Timestamp,
 ) -> Result<(Stamp, Stamp, bool), &'static str> {
-    let given = |stamp: &Stamp| !stamp.at.is_zero();
-    let starts_at = starts_at.filter(given);
-    let ends_at = ends_at.filter(given);
-    let start = starts_at.or(ends_at).unwrap_or(Stamp::utc(now));
-    let (end, timeout) = match ends_at {
-        Some(end) => (end, false),
-        None => (Stamp::utc(now + resolve_timeout), true),
-    };
-    if end.at < start.at {
-        return Err("start time must be before end time");
-    }
-    Ok((start, end, timeout))
+    let times = AlertTimes::new(starts_at, ends_at, resolve_timeout, now)?;
+    Ok((times.starts_at, times.ends_at, times.end_is_timeout))
 }
 
 /// Returns the start and end of a known alert that is posted again.

@@ -67,7 +67,8 @@ impl Context<'_> {
     #[inline]
     pub(super) fn last_due(
         &self,
-        (source, to): (&Arc<str>, &Recipient<'_>),
+        source: &Arc<str>,
+        to: &Recipient<'_>,
         hash: u64,
         alert: &Alert,
     ) -> Option<(Timestamp, DueStep)> {

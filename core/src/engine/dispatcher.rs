@@ -58,7 +58,7 @@ pub(super) fn preview<'a>(
     let route = config.tree.route(group.route);
     let key = group.key.clone();
     let alerts = group.members.to_vec();
-    mute(state, log, (&key, config.receiver(&route.receiver)), route, tick, alerts)
+    mute(state, log, &key, config.receiver(&route.receiver), route, tick, alerts)
 }
 
 /// As [`preview`], and stores the result in the alerts and the group.
@@ -106,7 +106,8 @@ fn store_mutes(state: &mut StateRef<'_>, id: GroupId, flush: &mut Flush<'_>) {
 pub(super) fn mute<'r>(
     state: &mut StateRef<'_>,
     log: &NotificationLog,
-    (group_key, receiver): (&Arc<str>, Option<&Receiver>),
+    group_key: &Arc<str>,
+    receiver: Option<&Receiver>,
     route: &'r Route,
     tick: Timestamp,
     alerts: Vec<AlertId>,
@@ -208,7 +209,8 @@ impl Dispatcher {
     pub(super) fn step_notification(
         &self,
         state: &StateRef<'_>,
-        (id, flush): (GroupId, &Flush<'_>),
+        id: GroupId,
+        flush: &Flush<'_>,
         receiver: &Receiver,
         alerts: &[AlertId],
     ) -> Submission {

@@ -19,7 +19,7 @@ use super::{
         retries::{Retry, Subject},
     },
     exchange::FullState,
-    notification_log::{self, is_outside},
+    notification_log::{self, Merged, is_outside},
     notifier::{self, Report},
     observation::Observation,
     on_call::{self, BeatSource, Selection, acknowledge, escalate, evidence},
@@ -34,7 +34,7 @@ use super::{
 };
 use crate::{
     alert::{
-        self, AlertBatch, Change, Rejected,
+        self, AlertBatch, AlertTimes, Change, Rejected,
         firing::{self, Evidence, Transition, Update},
     },
     cluster::{Cluster, Source},
@@ -120,7 +120,8 @@ impl Engine {
             if ends_at.is_none_or(|end| end.at > now.wall) {
                 firing += 1;
             }
-            let times = alert::times(posted.starts_at, posted.ends_at, resolve_timeout, now.wall);
+            let times =
+                AlertTimes::new(posted.starts_at, posted.ends_at, resolve_timeout, now.wall);
             let times = match (times, posted.invalid) {
                 (Ok(times), None) => times,
                 (Err(error), _) | (_, Some(error)) => {
@@ -128,7 +129,7 @@ impl Engine {
                     continue;
                 }
             };
-            let fires = times.1.at > now.wall;
+            let fires = times.ends_at.at > now.wall;
             let update = match self.state.upsert(now.wall, known, &posted, times) {
                 Ok(update) => update,
                 Err(Rejected::NameLimit { max }) => {
@@ -167,7 +168,7 @@ impl Engine {
                 }
                 Transition::Renewed if !before.is_restored => self.complete(now, id),
                 Transition::Renewed | Transition::Refired(_) => {
-                    self.add_returned(now, &update, times.0.at)
+                    self.add_returned(now, &update, times.starts_at.at)
                 }
                 Transition::Resolved(_) => {
                     self.complete(now, id);
@@ -442,7 +443,7 @@ impl Engine {
             // which this renders.
             dispatcher.notification(state, id, &flush, &mut events);
         }
-        let steps = on_call.on_flush(&mut cx, &config, (id, &flush), &in_progress.resolved);
+        let steps = on_call.on_flush(&mut cx, &config, id, &flush, &in_progress.resolved);
         // A handoff can move that person between the twins, so both need these resolved alerts.
         let shared = cx.pending_at_twin(id, &in_progress.resolved);
         if !shared.is_empty() {
@@ -627,7 +628,7 @@ impl Engine {
         }
         let Some(entry) = self.nflog.get(&key) else { return };
         if is_evidence {
-            evidence::on_entry(&mut self.records, now.wall, self.state.config(), (&key, entry));
+            evidence::on_entry(&mut self.records, now.wall, self.state.config(), &key, entry);
         }
         if is_shared {
             self.broadcast_entry(now, &key, &entry.encode());
@@ -653,7 +654,7 @@ impl Engine {
         if changed.old.is_some() || matches!(changed.id, record::Id::AcknowledgedFiring(..)) {
             self.resume_calls(now, &changed.id);
         }
-        self.report(now, &Observation::RecordChanged(changed, (&key, &entry)));
+        self.report(now, &Observation::RecordChanged { changed, key: &key, entry: &entry });
         if changed.is_shared {
             self.broadcast_entry(now, &key, &entry);
         }
@@ -834,7 +835,7 @@ impl Engine {
             let alerts = on_call::select(&mut cx, id, receiver, now.wall);
             if !alerts.is_empty() {
                 let submission =
-                    dispatcher.step_notification(&cx.state, (id, &flush), receiver, &alerts);
+                    dispatcher.step_notification(&cx.state, id, &flush, receiver, &alerts);
                 if is_redial {
                     notifier.submit_redial(&mut cx, &key, &submission, integration);
                 } else {
@@ -891,8 +892,7 @@ impl Engine {
     }
 
     /// Merges a recorded on-call record, as if a peer had sent it.
-    pub(crate) fn replay_record(&mut self, now: Now, record: &(nflog::Key, nflog::Entry)) {
-        let (key, entry) = record;
+    pub(crate) fn replay_record(&mut self, now: Now, key: &nflog::Key, entry: &nflog::Entry) {
         self.merge_entry(now, key.clone(), entry.clone(), Source::Stream);
         // History does not record the counts that a manual escalation starts, so start them here.
         let stored = record::Id::decode(key).and_then(|id| self.records.get(&id));
@@ -930,7 +930,7 @@ impl Engine {
             }
             cx.mark_refired(id);
             let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
-            let steps = on_call.overdue_steps(&mut cx, &config, (id, &flush));
+            let steps = on_call.overdue_steps(&mut cx, &config, id, &flush);
             // An alert that has expired gets no step, which a replay must know even after a crash.
             let resolved = dispatcher::resolved_members(&cx.state, id, now.wall);
             self.report(now, &Observation::Resolved(&resolved));
@@ -949,14 +949,13 @@ impl Engine {
         steps: Vec<Selection<'c>>,
     ) -> Vec<StepSubmission<'c>> {
         let mut submissions = Vec::new();
-        for (receiver, alerts) in steps {
+        for Selection { receiver, alerts } in steps {
             if alerts.is_empty() || receiver.integrations.is_empty() {
                 self.withdraw(now, id, Some(receiver));
                 continue;
             }
             let Parts { cx, dispatcher, .. } = self.parts(now);
-            let submission =
-                dispatcher.step_notification(&cx.state, (id, flush), receiver, &alerts);
+            let submission = dispatcher.step_notification(&cx.state, id, flush, receiver, &alerts);
             submissions.push(StepSubmission { submission, receiver });
         }
         submissions
@@ -1252,7 +1251,7 @@ impl Engine {
             && self.replication.cluster().is_some_and(Cluster::is_mixed)
             && replaced_at.is_some_and(spans_downtime);
         let old = if is_limited || may_omit { old.cloned() } else { None };
-        let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
+        let Merged { has_won, overlooked } = self.nflog.merge(now.wall, &key, entry);
         if has_won {
             self.report(now, &Observation::EntryMerged(&key, replaced_at));
             self.notifier.on_peer_entry(now.instant, &key, &self.nflog);
@@ -1266,7 +1265,8 @@ impl Engine {
                     &mut self.records,
                     now.wall,
                     self.state.config(),
-                    (&key, entry),
+                    &key,
+                    entry,
                 );
             }
             self.replication.relay_entry(now.instant, &key, source, || entry.encode());

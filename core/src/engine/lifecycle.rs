@@ -12,8 +12,8 @@ use super::{
     effects::Effects,
     history,
     naming::integration_name,
-    notification_log::{NotificationLog, ReturnedEntries},
-    notifier::{Abandoned, Notifier},
+    notification_log::{Abandoned, MovedPending, NotificationLog, ReturnedEntries},
+    notifier::Notifier,
     observation::Observation,
     observers::Observers,
     on_call::OnCall,
@@ -22,7 +22,7 @@ use super::{
     reloader::{Loading, PostponedAlerts, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
-    state::{NewStart, State},
+    state::{NewStart, RestoredAlerts, State},
     storage::Storage,
 };
 use crate::{
@@ -38,7 +38,7 @@ use crate::{
     group::{self, FlushInProgress, Groups},
     history::{
         detail::{self, AlertState, Timer},
-        script::{Failure, LONG, Restart},
+        script::{Failure, LONG, Restart, RunningState},
     },
     id::{AlertId, CallId, GroupId},
     metrics,
@@ -148,7 +148,7 @@ impl Engine {
         let logged_at =
             self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);
         self.nflog.mark_refired(now.wall, |_| true);
-        let (restored, stopped_at) =
+        let RestoredAlerts { ids: restored, stopped_at } =
             self.state.restore_alerts(now.wall, saved.alerts, &saved.groups, logged_at);
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
 
@@ -315,15 +315,12 @@ impl Engine {
     fn move_pending(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
         let Parts { cx, notifier, .. } = self.parts(now);
         let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
-        let (pending, abandoned) =
+        let MovedPending { still_pending, abandoned } =
             cx.log.move_pending(&cx.state, cx.records.overrides(), may_have_moved, has_digest);
-        for id in pending {
+        for id in still_pending {
             self.place(now, id);
         }
         abandoned
-            .into_iter()
-            .map(|(key, alerts, reason)| Abandoned { key, alerts, reason })
-            .collect()
     }
 
     /// Continues the notifications under the new configuration, and flushes the groups for which it
@@ -332,7 +329,7 @@ impl Engine {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         notifier.continue_deliveries(&mut cx);
         let position = if cx.has_peers() { cx.cluster.map(Cluster::position) } else { None };
-        cx.log.follow_integrations(now.wall, (old, cx.state.config), position);
+        cx.log.follow_integrations(now.wall, old, cx.state.config, position);
         for alerts in &self.move_pending(now, is_regrouped) {
             self.report(now, &Observation::Abandoned(alerts));
         }
@@ -524,7 +521,7 @@ impl Engine {
     /// Completes the start of a replay's engine.
     pub(crate) fn replay_start(&mut self, now: Now, restart: &Restart) {
         let started_at =
-            restart.running.as_ref().map_or(now.wall, |(running, _)| running.started_at);
+            restart.running.as_ref().map_or(now.wall, |running| running.process.started_at);
         self.state.begin_replay(started_at);
         if restart.awaits_cluster {
             self.notifier.await_cluster();
@@ -533,7 +530,7 @@ impl Engine {
             return;
         }
         // The process was running, so the effects of a restart are undone.
-        let Some((running, states)) = &restart.running else {
+        let Some(RunningState { process, alerts }) = &restart.running else {
             let timer = |&(mark, GroupState { next_flush, flushes })| Timer {
                 mark,
                 next_flush,
@@ -547,16 +544,16 @@ impl Engine {
             let timers: Vec<Timer> = restart.saved.groups.iter().map(timer).collect();
             return self.continue_groups(now, &timers, &[]);
         };
-        self.started_at = running.started_at;
+        self.started_at = process.started_at;
 
-        let rounds = running.next_rounds.map(|at| now.instant + at.since(now.wall));
+        let rounds = process.next_rounds.map(|at| now.instant + at.since(now.wall));
         self.storage.schedule_mut().set_next_rounds(rounds);
         let retention = self.settings.data_retention;
         self.nflog = NotificationLog::new(Log::new(retention), retention);
         let mut entries = restart.saved.nflog.clone();
         self.records = OnCallStore::extract(&mut entries, self.settings.data_retention);
         self.nflog.restore(entries, false);
-        self.continue_groups(now, &running.timers, states);
+        self.continue_groups(now, &process.timers, alerts);
     }
 
     fn continue_groups(&mut self, now: Now, timers: &[Timer], states: &[AlertState]) {
@@ -599,12 +596,11 @@ impl Engine {
         &mut self,
         now: Now,
         alert: &Alert,
-        times: (Option<Stamp>, Option<Stamp>),
+        starts_at: Option<Stamp>,
+        ends_at: Option<Stamp>,
     ) {
-        self.handle(
-            now,
-            Input::request(CallId(1), Request::PostAlerts(AlertBatch::of(alert, times))),
-        );
+        let batch = AlertBatch::of(alert, (starts_at, ends_at));
+        self.handle(now, Input::request(CallId(1), Request::PostAlerts(batch)));
         if alert.ends_at.at.since(now.wall) > LONG / 2 {
             self.state.set_times(now, alert);
         }

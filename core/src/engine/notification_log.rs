@@ -16,14 +16,18 @@ mod successor;
 
 use alloc::{
     collections::{BTreeMap, VecDeque},
+    format,
     string::String,
+    sync::Arc,
     vec::Vec,
 };
 use core::{cell::Cell, time::Duration};
 
 pub(super) use self::{
     backlog::Backlog,
-    inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration, keys_like},
+    inherit::{
+        EntryGroups, MovedPending, OldRoutes, group_key, is_outside, is_same_integration, keys_like,
+    },
     ledger::Cause,
     returned::ReturnedEntries,
 };
@@ -42,6 +46,7 @@ use crate::{
         notified::{self, Deferred, next},
         reconcile,
     },
+    notify::NotificationAlert,
     time::Timestamp,
 };
 
@@ -93,6 +98,30 @@ enum Uncertainty {
     Delivery,
     /// The receiver has got it, but it has resolved and fired again since.
     Firing,
+}
+
+/// Pending alerts that will never be delivered as firing.
+#[derive(Debug)]
+pub(crate) struct Abandoned {
+    pub(crate) key: Key,
+    pub(crate) alerts: Arc<[NotificationAlert]>,
+    pub(crate) reason: &'static str,
+}
+
+impl Abandoned {
+    /// Returns the error for history and `/explain`.
+    pub(crate) fn error(&self) -> String {
+        format!("abandoned: {}", self.reason)
+    }
+}
+
+/// The result of merging a peer's entry.
+#[derive(Debug, PartialEq)]
+pub(super) struct Merged {
+    /// Whether the peer's entry was stored.
+    pub(super) has_won: bool,
+    /// Our previous entry, if the peer wrote its own without knowing that one.
+    pub(super) overlooked: Option<Notified>,
 }
 
 /// The kind of change under a key, for the journal and for peers.
@@ -387,14 +416,8 @@ impl NotificationLog {
         }
     }
 
-    /// Merges a peer's entry. Returns whether it won, and the entry that it replaced if its writer
-    /// did not know that one.
-    pub(super) fn merge(
-        &mut self,
-        now: Timestamp,
-        key: &Key,
-        theirs: Notified,
-    ) -> (bool, Option<Notified>) {
+    /// Merges a peer's entry.
+    pub(super) fn merge(&mut self, now: Timestamp, key: &Key, theirs: Notified) -> Merged {
         let is_overlooked = |ours: &Notified| {
             reconcile::ignores(&theirs, ours)
                 || reconcile::lacks_recent_alert(&theirs, ours)
@@ -419,7 +442,8 @@ impl NotificationLog {
             }
             _ => {}
         }
-        (self.put(now, key, theirs, Change::Local), overlooked)
+        let has_won = self.put(now, key, theirs, Change::Local);
+        Merged { has_won, overlooked }
     }
 
     /// Marks the alerts as unconfirmed that were open in an `old` entry, and that the current one

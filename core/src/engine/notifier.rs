@@ -33,7 +33,7 @@ pub use self::components::{
 };
 pub(super) use self::facts::{
     lease_message::{LEASES, LeaseMessage},
-    report::{Abandoned, AcceptedReply, Report, Undelivered},
+    report::{AcceptedReply, Report, Undelivered},
     retention::flush_time_max,
     verdict::Wait,
 };

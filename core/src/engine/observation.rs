@@ -3,8 +3,8 @@
 use alloc::{collections::BTreeSet, string::String, sync::Arc};
 
 use super::{
-    notification_log::NotificationLog,
-    notifier::{Abandoned, AcceptedReply, Notifier, Undelivered, Wait},
+    notification_log::{Abandoned, NotificationLog},
+    notifier::{AcceptedReply, Notifier, Undelivered, Wait},
     pipeline::Flush,
     state::Downtime,
     storage::Storage,
@@ -136,16 +136,23 @@ pub(super) enum Observation<'a> {
     CheckpointEncoded(usize),
     /// A checkpoint write succeeded or failed.
     CheckpointSaved(&'a Result<(), String>),
-    /// The process has resumed after a pause; holds whether the end of any alert changed.
-    Extended(bool),
+    /// The process has resumed after a pause.
+    Extended {
+        /// Whether the end of any alert changed.
+        has_changed: bool,
+    },
     /// A resolved alert returned to its groups.
     Rejoined(AlertId),
     /// An alert began a new firing during a downtime.
     Restarted(AlertId, End),
     /// A flush or an escalation step found these alerts resolved.
     Resolved(&'a [(AlertId, Timestamp)]),
-    /// An on-call record changed.
-    RecordChanged(&'a Changed, (&'a nflog::Key, &'a nflog::Entry)),
+    /// An on-call record changed. `key` and `entry` are its encoding as a log entry.
+    RecordChanged {
+        changed: &'a Changed,
+        key: &'a nflog::Key,
+        entry: &'a nflog::Entry,
+    },
     /// An acknowledgement ran out.
     AcknowledgementEnded(&'a Acknowledgement),
     /// A peer's log entry replaced the one of this time.

@@ -22,7 +22,7 @@ use super::{
     effects::Effects,
     history::History,
     naming::{integration_id, integration_id_of, integration_name},
-    notifier::Abandoned,
+    notification_log::Abandoned,
     observation::{Observation, ObserverContext},
     recorder::{EVENT_DRAIN, Recorder},
     tracing::{SPAN_DRAIN, Served, Tracer},

@@ -254,7 +254,8 @@ impl OnCall {
         &mut self,
         cx: &mut Context<'_>,
         config: &'c Config,
-        (group, flush): (GroupId, &Flush<'_>),
+        group: GroupId,
+        flush: &Flush<'_>,
         resolved: &[(AlertId, Timestamp)],
     ) -> Vec<Selection<'c>> {
         if !cx.records.is_empty() {
@@ -300,7 +301,8 @@ impl OnCall {
         &mut self,
         cx: &mut Context<'_>,
         config: &'c Config,
-        (group, preview): (GroupId, &Flush<'_>),
+        group: GroupId,
+        preview: &Flush<'_>,
     ) -> Vec<Selection<'c>> {
         self.escalator.evaluate(cx, config, group, preview, Occasion::Timer)
     }

@@ -38,7 +38,7 @@ impl Checkpoint {
         let mut states = Vec::with_capacity(image.groups.len() + groups.len());
         states.extend(&image.groups);
         states.extend(Downtime::own_ends(&image.alerts));
-        states.extend(groups.iter().map(|(_, group)| state(now, group, &config.tree)));
+        states.extend(groups.iter().map(|(_, group)| state(now, group, &config.tree).into_pair()));
         let pending = pending.iter().map(|(key, pending)| {
             (key.clone(), codec::encode_stored(image.nflog.notified(key), Some(pending), retention))
         });
@@ -53,9 +53,24 @@ impl Checkpoint {
     }
 }
 
+/// The persistent state of a group, with its identifier. Some facts about the process are stored in
+/// this form too, as timers of groups that do not exist.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct GroupTimer {
+    pub(crate) mark: GroupMark,
+    pub(crate) state: GroupState,
+}
+
+impl GroupTimer {
+    /// Returns the form that an [`Image`] holds.
+    pub(super) const fn into_pair(self) -> (GroupMark, GroupState) {
+        (self.mark, self.state)
+    }
+}
+
 /// Returns the persistent state of a group.
-pub(crate) fn state(now: Now, group: &Group, tree: &Tree) -> (GroupMark, GroupState) {
-    (mark(tree.route(group.route), &group.labels), timer(now, group))
+pub(crate) fn state(now: Now, group: &Group, tree: &Tree) -> GroupTimer {
+    GroupTimer { mark: mark(tree.route(group.route), &group.labels), state: timer(now, group) }
 }
 
 /// Returns the persistent state of a group, without its identifier.

@@ -12,8 +12,8 @@ use alloc::{string::ToString as _, sync::Arc, vec::Vec};
 use core::ops::Range;
 
 pub(super) use self::{
-    downtime::{Downtime, NewStart},
-    restored::Hold,
+    downtime::{Downtime, NewStart, WakeUp},
+    restored::{Hold, RestoredAlerts},
 };
 use super::{
     boot::label_mode,
@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     alert::{
-        AlertBatch, AtStop, Entry, Mark, PostedRef, Rejected, RouteLists, Store,
+        AlertBatch, AlertTimes, AtStop, Entry, Mark, PostedRef, Rejected, RouteLists, Store,
         firing::{self, Transition, Update},
     },
     cli::Settings,
@@ -34,7 +34,7 @@ use crate::{
     rng::{Rng, Seed, Stream},
     route::Route,
     silence::{self, Draft, SetError, Silence, Silences},
-    time::{Now, Stamp, Timestamp},
+    time::{Now, Timestamp},
     view::View,
 };
 
@@ -153,9 +153,9 @@ impl State {
         now: Timestamp,
         known: Option<AlertId>,
         posted: &PostedRef<'_>,
-        times: (Stamp, Stamp, bool),
+        times: AlertTimes,
     ) -> Result<Update, Rejected> {
-        self.downtime.track_expiry(now, times.1.at);
+        self.downtime.track_expiry(now, times.ends_at.at);
         let update = self.alerts.post(known, posted, times, now)?;
         self.downtime.count_expiry(now, &update);
         match (update.transition, firing::posted_start(posted)) {

@@ -23,7 +23,7 @@ use super::{
     Output, Work,
     effects::Effects,
     notification_log::{self, NotificationLog},
-    resume::{self, Checkpoint},
+    resume::{self, Checkpoint, GroupTimer},
 };
 use crate::{
     alert::{Change, Store, firing::Update},
@@ -34,8 +34,8 @@ use crate::{
     id::{AlertId, AppendId, CallId, Counter, DeliveryId, SaveId, WorkId},
     nflog,
     persist::{
-        AckCondition, Append, CHECKPOINT_FILE, GroupMark, GroupState, Journal, Record, Round,
-        Saved, Schedule, Space, Urgency,
+        AckCondition, Append, CHECKPOINT_FILE, Journal, Record, Round, Saved, Schedule, Space,
+        Urgency,
     },
     request::{RequestError, RequestResult, Response},
     route::Tree,
@@ -58,6 +58,15 @@ pub const INTENT_TIMEOUT: Duration = Duration::from_millis(100);
 /// Delay before a checkpoint starts after a failed append. The buffered changes are not on disk,
 /// and only a checkpoint restores the journal.
 pub const JOURNAL_RETRY: Duration = Duration::from_secs(1);
+
+/// How an append to the journal has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum AppendOutcome {
+    Succeeded,
+    Failed,
+    /// No append with this ID is in progress.
+    UnknownId,
+}
 
 /// The journal, the checkpoint in progress, and their waiters.
 #[derive(Debug)]
@@ -224,17 +233,13 @@ impl Storage {
         self.note_timer(now.instant, resume::state(now, group, tree));
     }
 
-    pub(super) fn note_timer(&mut self, now: Instant, (mark, state): (GroupMark, GroupState)) {
-        self.note(now, &Record::Group(mark, state), Urgency::Later);
+    pub(super) fn note_timer(&mut self, now: Instant, timer: GroupTimer) {
+        self.note(now, &Record::Group(timer.mark, timer.state), Urgency::Later);
     }
 
     /// As [`note_timer`](Self::note_timer), for a time that a restart can do without.
-    pub(super) fn note_routine_timer(
-        &mut self,
-        now: Instant,
-        (mark, state): (GroupMark, GroupState),
-    ) {
-        self.journal.note_routine(now, &Record::Group(mark, state));
+    pub(super) fn note_routine_timer(&mut self, now: Instant, timer: GroupTimer) {
+        self.journal.note_routine(now, &Record::Group(timer.mark, timer.state));
     }
 
     /// Journals a change of the notification log. If it is the intent of a delivery that must wait
@@ -564,17 +569,21 @@ impl Storage {
         }
     }
 
-    /// Handles the result of an append. Returns whether it succeeded; `None` for an unknown id.
+    /// Handles the result of an append.
     pub(super) fn on_appended(
         &mut self,
         now: Instant,
         id: AppendId,
         result: Result<(), String>,
-    ) -> Option<bool> {
+    ) -> AppendOutcome {
         let began = self.journal.began_for_posts(id);
         if began.is_some_and(|began| now < began + POST_DISK_WAIT) {
             self.is_slow = false;
         }
-        Some(self.journal.on_appended(id, result)?.is_ok())
+        match self.journal.on_appended(id, result) {
+            Some(Ok(())) => AppendOutcome::Succeeded,
+            Some(Err(_)) => AppendOutcome::Failed,
+            None => AppendOutcome::UnknownId,
+        }
     }
 }

@@ -12,7 +12,7 @@ use crate::{
     time::Now,
 };
 
-/// The flush id of a delivery that no group waits for.
+/// The flush ID of a delivery that no group waits for.
 pub(super) const NO_FLUSH: FlushId = FlushId(u64::MAX);
 
 /// A flush's notification, for all integrations of its receiver.
@@ -43,14 +43,18 @@ impl Submission {
 
 /// Returns the notification log's hashes of alerts.
 pub(super) fn hashes(alerts: &[NotificationAlert]) -> Hashes {
-    let of = |resolved: bool| {
-        let chosen = alerts.iter().filter(|it| it.resolved == resolved).map(|it| it.hash);
-        let mut hashes = Vec::with_capacity(chosen.clone().count());
-        hashes.extend(chosen);
-        hashes.sort_unstable();
-        list(hashes)
-    };
-    Hashes { firing: of(false), resolved: of(true) }
+    Hashes {
+        firing: sorted_hashes(alerts.iter().filter(|alert| !alert.resolved)),
+        resolved: sorted_hashes(alerts.iter().filter(|alert| alert.resolved)),
+    }
+}
+
+fn sorted_hashes<'a>(alerts: impl Iterator<Item = &'a NotificationAlert> + Clone) -> Arc<[u64]> {
+    // A filter does not know its length. Counting first avoids growing the vector.
+    let mut hashes = Vec::with_capacity(alerts.clone().count());
+    hashes.extend(alerts.map(|alert| alert.hash));
+    hashes.sort_unstable();
+    list(hashes)
 }
 
 /// Returns the plan of a delivery that no group and no log entry depends on.

@@ -111,7 +111,14 @@ pub(crate) struct Restart {
     pub(crate) is_complete: bool,
     pub(crate) awaits_cluster: bool,
     /// The rest of the state of a running process.
-    pub(crate) running: Option<(Running, Vec<AlertState>)>,
+    pub(crate) running: Option<RunningState>,
+}
+
+/// The state of a running process that [`Saved`] does not hold.
+#[derive(Clone, Debug)]
+pub(crate) struct RunningState {
+    pub(crate) process: Running,
+    pub(crate) alerts: Vec<AlertState>,
 }
 
 impl Script {
@@ -365,7 +372,8 @@ impl<'a> Builder<'a> {
                 (saved.groups, saved.is_replayed) = (groups.clone(), *has_read_journal);
             }
             Process::Runs(running) => {
-                restart.running = Some((running.clone(), state.alerts.clone()))
+                restart.running =
+                    Some(RunningState { process: running.clone(), alerts: state.alerts.clone() })
             }
         }
     }

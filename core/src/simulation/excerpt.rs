@@ -276,8 +276,8 @@ fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
         }
     }
     for (_, group) in view.groups.iter() {
-        let (mark, state) = group_state(view.at, group, &view.config.tree);
-        writer.group(now, mark, &state);
+        let timer = group_state(view.at, group, &view.config.tree);
+        writer.group(now, timer.mark, &timer.state);
     }
     writer.whole(now);
 }

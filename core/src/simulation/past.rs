@@ -83,7 +83,7 @@ fn options_of(restart: &Restart) -> Settings {
     let mut settings = simulation_settings(&recorded);
     settings.maintenance_interval = recorded.maintenance_interval;
     let age = match &restart.running {
-        Some((running, _)) => restart.wall.since(running.started_at),
+        Some(running) => restart.wall.since(running.process.started_at),
         None if restart.is_start => Duration::ZERO,
         None => Duration::MAX,
     };
@@ -258,9 +258,11 @@ impl Replay {
 
     fn take(&mut self, action: &Action) -> Result<(), ReplayError> {
         let Run { engine: node, world, now, .. } = &mut self.run;
-        let times = |alert: &Alert| (Some(alert.starts_at), Some(alert.ends_at));
+        let post = |engine: &mut Engine, now, alert: &Alert| {
+            engine.replay_post(now, alert, Some(alert.starts_at), Some(alert.ends_at));
+        };
         match action {
-            Action::Step(Step::Alert(alert)) => node.replay_post(*now, alert, times(alert)),
+            Action::Step(Step::Alert(alert)) => post(node, *now, alert),
             Action::Step(Step::Silence(silence)) => node.take_silence(*now, silence.clone()),
             Action::Config(_) | Action::Reapply | Action::Reloaded(..) if self.fixed.is_some() => {}
             Action::Reapply => node.replay_same_config(*now),
@@ -280,7 +282,7 @@ impl Replay {
             Action::Step(Step::Start) | Action::Resume => self.is_down = false,
             Action::Expire(alert) => node.replay_expiry(*now, alert),
             Action::Rejoin(alert) => {
-                node.replay_post(*now, alert, times(alert));
+                post(node, *now, alert);
                 // Under another configuration the post may have no effect.
                 if self.fixed.is_none() {
                     node.replay_rejoin(*now, alert);
@@ -290,7 +292,7 @@ impl Replay {
             Action::Annotate(alert) => node.replay_annotations(alert),
             Action::Repost(repost) => {
                 let (alert, (start, end)) = (&repost.0, repost.1.times);
-                node.replay_post(*now, alert, (start.map(Stamp::utc), end.map(Stamp::utc)));
+                node.replay_post(*now, alert, start.map(Stamp::utc), end.map(Stamp::utc));
             }
             Action::Extend(alerts, has_changed) => {
                 node.replay_extension(*now, alerts);
@@ -300,8 +302,11 @@ impl Replay {
             }
             // The server knew it, so it would not have made a group for it.
             Action::Repeat(alert) if !node.has_alert(alert) && self.fixed.is_none() => {}
-            Action::Repeat(alert) => node.replay_post(*now, alert, times(alert)),
-            Action::Record(record) => node.replay_record(*now, record),
+            Action::Repeat(alert) => post(node, *now, alert),
+            Action::Record(record) => {
+                let (key, entry) = &**record;
+                node.replay_record(*now, key, entry);
+            }
             Action::BeatGap(_) => {}
             Action::Recover(_) if self.is_down => {}
             Action::Recover(failure) => node.replay_recovery(*now, failure),

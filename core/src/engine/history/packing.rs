@@ -303,8 +303,8 @@ impl InitialState {
                 }
             }
             for (_, group) in groups.iter() {
-                let (mark, state) = resume::state(self.now, group, &self.config.tree);
-                writer.group(now, mark, &state);
+                let timer = resume::state(self.now, group, &self.config.tree);
+                writer.group(now, timer.mark, &timer.state);
             }
         }
         writer.whole(now);
@@ -370,18 +370,15 @@ impl InitialState {
             let (_, at) = self.extra_flushes[index];
             Some(wall(at))
         };
-        let timers = groups.iter().map(|(id, group)| {
-            let (mark, _) = resume::state(now, group, &self.config.tree);
-            Timer {
-                mark,
-                next_flush: wall(group.next_flush),
-                extra_flush: extra_flush(id),
-                flushes: group.flushes,
-                resolved: group.members.iter().filter_map(resolved).collect(),
-                muted_by: group.muted_by.to_vec(),
-                is_flushing: group.flight.is_some(),
-                other_phase: group.other_phase().map(|first| first.map(wall)),
-            }
+        let timers = groups.iter().map(|(id, group)| Timer {
+            mark: resume::mark(self.config.tree.route(group.route), &group.labels),
+            next_flush: wall(group.next_flush),
+            extra_flush: extra_flush(id),
+            flushes: group.flushes,
+            resolved: group.members.iter().filter_map(resolved).collect(),
+            muted_by: group.muted_by.to_vec(),
+            is_flushing: group.flight.is_some(),
+            other_phase: group.other_phase().map(|first| first.map(wall)),
         });
         let running = Running {
             started_at: self.started_at,

@@ -99,11 +99,11 @@ impl History {
             Observation::FlushEnded(_, flush_result) => self.record_retained(cx, flush_result),
             Observation::Muted { flush } => self.record_mutes(cx, flush),
             Observation::SilenceChanged(id, _) => self.record_silence(cx, id),
-            Observation::Extended(has_changed) => self.record_extension(cx, *has_changed),
+            Observation::Extended { has_changed } => self.record_extension(cx, *has_changed),
             Observation::Rejoined(id) => self.record_repeated_resolution(cx, *id),
             Observation::Restarted(id, end) => self.record_new_start(cx, *id, *end),
             Observation::Resolved(ended) => self.record_resolutions(cx, ended),
-            Observation::RecordChanged(changed, (key, entry)) => {
+            Observation::RecordChanged { changed, key, entry } => {
                 self.record_on_call(cx, changed, key, entry)
             }
             Observation::AcknowledgementEnded(acknowledgement) => {

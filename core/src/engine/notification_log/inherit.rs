@@ -11,7 +11,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Cause, Change, NotificationLog};
+use super::{Abandoned, Cause, Change, NotificationLog};
 use crate::{
     alert,
     config::{Config, Receiver},
@@ -24,7 +24,6 @@ use crate::{
         hashes::{has, union},
         log,
     },
-    notify::NotificationAlert,
     on_call::Overrides,
     route::{Route, Tree},
     time::Timestamp,
@@ -60,8 +59,13 @@ impl<'a> OldRoutes<'a> {
 /// Log entries, by their receivers.
 type ByReceiver<'a> = BTreeMap<&'a str, Vec<(&'a Key, &'a Notified)>>;
 
-/// Pending alerts that no integration can get any more, by their keys and with the reason.
-type Orphans = Vec<(Key, Arc<[NotificationAlert]>, &'static str)>;
+/// The result of moving pending alerts to their current keys.
+#[derive(Default)]
+pub(in crate::engine) struct MovedPending {
+    pub(in crate::engine) still_pending: Vec<AlertId>,
+    /// The alerts that no integration can get any more.
+    pub(in crate::engine) abandoned: Vec<Abandoned>,
+}
 
 /// The last notified state of an alert in one group.
 struct LastState {
@@ -464,8 +468,7 @@ impl NotificationLog {
     }
 
     /// Moves pending alerts to the keys that they have now: those of the same integration or, if
-    /// they are routed elsewhere, of their new receivers. Returns the alerts that are still
-    /// pending, and those that no integration can get. Unless they `may_have_moved`, only the
+    /// they are routed elsewhere, of their new receivers. Unless they `may_have_moved`, only the
     /// alerts of removed integrations are checked.
     pub(in crate::engine) fn move_pending(
         &mut self,
@@ -473,7 +476,7 @@ impl NotificationLog {
         overrides: &Overrides,
         may_have_moved: bool,
         has_digest: impl Fn(&Key) -> bool,
-    ) -> (Vec<AlertId>, Orphans) {
+    ) -> MovedPending {
         let exists = |key: &Key| {
             keys_of(state.config.receiver(&key.receiver), key.group_key.clone())
                 .any(|current| current == *key)
@@ -488,7 +491,7 @@ impl NotificationLog {
             }
         }
         if from.is_empty() {
-            return (Vec::new(), Vec::new());
+            return MovedPending::default();
         }
         // The old keys start with no alerts, so that one which loses all of them is cleared.
         let mut moved: BTreeMap<Key, Vec<u64>> =
@@ -563,15 +566,15 @@ impl NotificationLog {
             let since = pending_since.get(&key).copied().unwrap_or(state.now.wall);
             self.apply(since, &key, Cause::Decided(union(&own, &hashes)));
         }
-        let orphans = orphans.into_iter().map(|(key, ids)| {
+        let abandoned = orphans.into_iter().map(|(key, ids)| {
             let reason = if exists(&key) {
                 "it is now routed to no integration"
             } else {
                 "its integration was removed"
             };
-            (key, state.copy(&ids), reason)
+            Abandoned { key, alerts: state.copy(&ids), reason }
         });
-        (still_pending, orphans.collect())
+        MovedPending { still_pending, abandoned: abandoned.collect() }
     }
 }
 

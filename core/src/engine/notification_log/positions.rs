@@ -106,7 +106,8 @@ impl NotificationLog {
     pub(in crate::engine) fn follow_integrations(
         &mut self,
         now: Timestamp,
-        (old, new): (&Config, &Config),
+        old: &Config,
+        new: &Config,
         cluster_position: Option<usize>,
     ) {
         let changes = Changes::between(old, new);

@@ -11,7 +11,7 @@ use super::{
         due,
         open::Admission,
         peer_log::PeerLog,
-        report::{Abandoned, Report},
+        report::Report,
         retention::page_life,
         verdict::{Delay, Verdict, Wait},
     },
@@ -28,7 +28,7 @@ use crate::{
     delivery::{Basis, Plan},
     engine::{
         context::Context,
-        notification_log::{Backlog, Cause, integration_data},
+        notification_log::{Abandoned, Backlog, Cause, integration_data},
         on_call,
     },
     group::KeepResolved,

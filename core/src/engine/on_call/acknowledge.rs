@@ -24,13 +24,14 @@ pub(in crate::engine) fn create(
     records: &mut OnCallStore,
 ) -> Result<Acknowledgement, AcknowledgementError> {
     let id = state.next_id();
-    store(now, (id, draft), state.alerts().iter().map(|(_, entry)| entry), state.config(), records)
+    store(now, id, draft, state.alerts().iter().map(|(_, entry)| entry), state.config(), records)
 }
 
 /// Acknowledges those of `alerts` that match and fire now, under a given ID.
 pub(in crate::engine) fn store<'a>(
     now: Timestamp,
-    (id, draft): (Arc<str>, &AcknowledgementDraft),
+    id: Arc<str>,
+    draft: &AcknowledgementDraft,
     alerts: impl Iterator<Item = &'a alert::Entry>,
     config: &Config,
     records: &mut OnCallStore,

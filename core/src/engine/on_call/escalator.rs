@@ -73,7 +73,10 @@ pub(super) enum Occasion {
 }
 
 /// The alerts of a group, ascending, for one receiver.
-pub(in crate::engine) type Selection<'c> = (&'c Receiver, Vec<AlertId>);
+pub(in crate::engine) struct Selection<'c> {
+    pub(in crate::engine) receiver: &'c Receiver,
+    pub(in crate::engine) alerts: Vec<AlertId>,
+}
 
 /// One evaluation of a group's escalations.
 struct Evaluation<'a> {
@@ -217,7 +220,8 @@ impl Escalator {
         let mut selections = Vec::new();
         for receiver in named.iter().chain(&channels).filter_map(|name| config.receiver(name)) {
             if !cx.is_left_to_twin(id, &receiver.name) {
-                selections.push((receiver, select(cx, id, receiver, flush.tick)));
+                let alerts = select(cx, id, receiver, flush.tick);
+                selections.push(Selection { receiver, alerts });
             }
         }
         selections
@@ -478,7 +482,7 @@ fn add_channels(
         let recipient =
             schedule.recipient(Some(source), &key.receiver, entry.map(Notified::first_sent_at));
         firing(&cx.state, flush).any(|alert| {
-            let due = cx.last_due((source, &recipient), alert.nflog_hash, &alert.alert);
+            let due = cx.last_due(source, &recipient, alert.nflog_hash, &alert.alert);
             due.is_some_and(|(at, _)| is_unsent(cx, &key, alert.nflog_hash, at))
         })
     };
@@ -525,7 +529,7 @@ pub(in crate::engine) fn select(
         });
         let is_due = || {
             !alert.is_resolved(now)
-                && cx.last_due((&route.receiver, &recipient), *hash, alert).is_some()
+                && cx.last_due(&route.receiver, &recipient, *hash, alert).is_some()
         };
         has_or_awaits || is_due()
     };
@@ -536,8 +540,7 @@ pub(in crate::engine) fn select(
             withdraw_muted(cx, &group_key, receiver, route, tick, &alerts);
         }
     }
-    dispatcher::mute(&mut cx.state, cx.log, (&group_key, Some(receiver)), route, tick, alerts)
-        .alerts
+    dispatcher::mute(&mut cx.state, cx.log, &group_key, Some(receiver), route, tick, alerts).alerts
 }
 
 /// Ends the pending pages of alerts that have resolved while they were suppressed. Only then can

@@ -139,7 +139,8 @@ pub(in crate::engine) fn on_peer_entry(
     records: &mut OnCallStore,
     now: Timestamp,
     config: &Config,
-    (key, entry): (&Key, &Notified),
+    key: &Key,
+    entry: &Notified,
 ) {
     let recorded =
         entry.notes().resolutions.iter().map(|resolution| (resolution.hash, resolution.at));
@@ -168,7 +169,8 @@ pub(in crate::engine) fn on_entry(
     records: &mut OnCallStore,
     now: Timestamp,
     config: &Config,
-    (key, entry): (&Key, &Notified),
+    key: &Key,
+    entry: &Notified,
 ) {
     if !entry.resolved.is_empty() && config.sends_resolved(key) {
         // With the time of the entry, all members write the same records.

@@ -9,7 +9,7 @@ use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    alert::{self, Alert, AlertBatch, Store},
+    alert::{Alert, AlertBatch, AlertTimes, Store},
     engine::state::StateRef,
     history::detail::Detail,
     label::Labels,
@@ -209,8 +209,9 @@ impl HeartbeatMonitor {
         let mut found = Vec::new();
         for posted in batch.iter().filter(|posted| posted.invalid.is_none()) {
             // Without an end, an alert fires whatever `resolve_timeout` is.
-            let times = alert::times(posted.starts_at, posted.ends_at, ON_CALL_RETENTION, now.wall);
-            if times.is_ok_and(|(_, end, _)| end.at > now.wall) {
+            let times =
+                AlertTimes::new(posted.starts_at, posted.ends_at, ON_CALL_RETENTION, now.wall);
+            if times.is_ok_and(|times| times.ends_at.at > now.wall) {
                 heartbeats.of_alert(&Labels::from_packed(posted.labels), &mut found);
                 all.extend_from_slice(&found);
             }

@@ -18,6 +18,7 @@ use crate::{
         firing::{self, End, LastPost, RESENT_VALIDITY_MAX, Update},
     },
     cow::Snapshot,
+    engine::resume::GroupTimer,
     hash::Fingerprint,
     id::AlertId,
     persist::{GroupMark, GroupState, LastRun},
@@ -73,6 +74,14 @@ pub(in crate::engine) struct NewStart {
     pub(in crate::engine) fingerprint: Fingerprint,
     pub(in crate::engine) starts_at: Stamp,
     pub(in crate::engine) end: End,
+}
+
+/// How punctual a wake-up for expiring alerts was.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::engine) enum WakeUp {
+    OnTime,
+    /// It was more than [`PAUSE_MIN`] late, so the process was paused.
+    AfterPause,
 }
 
 /// Returns how long an alert is valid without another post, if its sender renews it.
@@ -143,21 +152,22 @@ impl Downtime {
         Some(Deadline { at, reason: Reason::Group })
     }
 
-    /// Takes the wake-ups that are due. Returns `None` without one, else whether the process was
-    /// paused.
+    /// Takes the wake-ups that are due, if any.
     #[inline]
-    pub(in crate::engine) fn wake_up(&mut self, now: Timestamp) -> Option<bool> {
+    pub(in crate::engine) fn wake_up(&mut self, now: Timestamp) -> Option<WakeUp> {
         let first = Timestamp::from_parts(*self.wake_ups.first()?, 0);
         if first > now {
             return None;
         }
         self.wake_ups = self.wake_ups.split_off(&(unix_seconds(now) + 1));
-        Some(now.since(first) > PAUSE_MIN)
+        Some(if now.since(first) > PAUSE_MIN { WakeUp::AfterPause } else { WakeUp::OnTime })
     }
 
     /// Returns the record that the process is running.
-    pub(in crate::engine) fn mark(&self, now: Timestamp) -> (GroupMark, GroupState) {
-        LastRun { resumed_at: self.resumed_at(), until: self.stopping_at.unwrap_or(now) }.encode()
+    pub(in crate::engine) fn mark(&self, now: Timestamp) -> GroupTimer {
+        let run = LastRun { resumed_at: self.resumed_at(), until: self.stopping_at.unwrap_or(now) };
+        let (mark, state) = run.encode();
+        GroupTimer { mark, state }
     }
 
     /// Returns that record and those of the last runs, for a checkpoint.
@@ -165,7 +175,7 @@ impl Downtime {
         &self,
         now: Now,
     ) -> impl Iterator<Item = (GroupMark, GroupState)> {
-        [self.mark(now.wall)].into_iter().chain(self.runs.records(now.instant))
+        [self.mark(now.wall).into_pair()].into_iter().chain(self.runs.records(now.instant))
     }
 
     /// Continues the waits of the last runs. Heartbeats wait for `grace` at most.
@@ -180,7 +190,7 @@ impl Downtime {
     }
 
     /// Returns the record of this run's length if it is due to be journaled.
-    pub(super) fn pop_run_length(&mut self, now: Instant) -> Option<(GroupMark, GroupState)> {
+    pub(super) fn pop_run_length(&mut self, now: Instant) -> Option<GroupTimer> {
         self.runs.pop_due(now)
     }
 

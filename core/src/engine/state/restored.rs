@@ -5,18 +5,25 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Downtime, NewStart, State, StateRef};
+use super::{Downtime, NewStart, State, StateRef, WakeUp};
 use crate::{
     alert::{Alert, AtStop, Entry, Mark, firing},
     config::Config,
     digest_key::is_digest,
-    engine::notification_log::NotificationLog,
+    engine::{notification_log::NotificationLog, resume::GroupTimer},
     id::AlertId,
     map::Map,
     persist::{GroupMark, GroupState, LastRun},
     route::Route,
     time::{Instant, Now, Timestamp},
 };
+
+/// The alerts that were loaded from the last run.
+pub(in crate::engine) struct RestoredAlerts {
+    pub(in crate::engine) ids: Vec<AlertId>,
+    /// When that run stopped.
+    pub(in crate::engine) stopped_at: Timestamp,
+}
 
 /// Why an unmuted alert causes no notification for now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,15 +68,14 @@ impl StateRef<'_> {
 }
 
 impl State {
-    /// Loads the alerts of the last run, whose newest log entry is from `logged_at`. Returns their
-    /// IDs, and the time at which that run stopped.
+    /// Loads the alerts of the last run, whose newest log entry is from `logged_at`.
     pub(in crate::engine) fn restore_alerts(
         &mut self,
         now: Timestamp,
         alerts: Vec<Alert>,
         timers: &[(GroupMark, GroupState)],
         logged_at: Timestamp,
-    ) -> (Vec<AlertId>, Timestamp) {
+    ) -> RestoredAlerts {
         let posted_at = alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
         let restored = self.alerts.restore(alerts, now);
         for &id in &restored {
@@ -90,21 +96,17 @@ impl State {
             Downtime::restore(&mut self.alerts, last_run, timers);
         }
         let stopped_at = last_run.map_or(logged_at, |run| run.until).max(posted_at).min(now);
-        (restored, stopped_at)
+        RestoredAlerts { ids: restored, stopped_at }
     }
 
-    /// Takes the wake-ups for expiring alerts that are due. Returns `None` without one, else
-    /// whether the process was paused.
+    /// Takes the wake-ups for expiring alerts that are due, if any.
     #[inline]
-    pub(in crate::engine) fn wake_up(&mut self, now: Timestamp) -> Option<bool> {
+    pub(in crate::engine) fn wake_up(&mut self, now: Timestamp) -> Option<WakeUp> {
         self.downtime.wake_up(now)
     }
 
     /// Returns the record of this run's length if it is due to be journaled.
-    pub(in crate::engine) fn pop_run_length(
-        &mut self,
-        now: Instant,
-    ) -> Option<(GroupMark, GroupState)> {
+    pub(in crate::engine) fn pop_run_length(&mut self, now: Instant) -> Option<GroupTimer> {
         self.downtime.pop_run_length(now)
     }
 

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use core::{cmp::Reverse, time::Duration};
 
 use crate::{
+    engine::resume::GroupTimer,
     persist::{GroupMark, GroupState, RunLength},
     time::{Instant, Now, Timestamp},
 };
@@ -61,11 +62,11 @@ impl Runs {
     }
 
     /// Returns the record of this run if it is due to be journaled.
-    pub(super) fn pop_due(&mut self, now: Instant) -> Option<(GroupMark, GroupState)> {
+    pub(super) fn pop_due(&mut self, now: Instant) -> Option<GroupTimer> {
         self.next_write.take_if(|at| *at <= now)?;
         let end = self.started.instant + self.counts_for;
         self.next_write = (now < end).then(|| end.min(now + WRITE_INTERVAL));
-        self.records(now).next()
+        self.records(now).next().map(|(mark, state)| GroupTimer { mark, state })
     }
 
     /// Returns the records for a checkpoint, that of this run first.

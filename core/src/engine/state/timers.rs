@@ -5,7 +5,7 @@ use alloc::{sync::Arc, vec::Vec};
 use super::State;
 use crate::{
     config::Config,
-    engine::resume,
+    engine::resume::{self, GroupTimer},
     group::Group,
     id::GroupId,
     map::Map,
@@ -40,11 +40,7 @@ impl State {
     }
 
     /// Returns the persistent state of every group under a configuration, ascending.
-    pub(in crate::engine) fn group_states(
-        &self,
-        now: Now,
-        config: &Config,
-    ) -> Vec<(GroupMark, GroupState)> {
+    pub(in crate::engine) fn group_states(&self, now: Now, config: &Config) -> Vec<GroupTimer> {
         let mut states = Vec::with_capacity(self.groups.len());
         states.extend(self.groups.iter().map(|(_, group)| resume::state(now, group, &config.tree)));
         states.sort_unstable();
@@ -52,11 +48,7 @@ impl State {
     }
 
     /// Returns the groups whose persistent state is not in `known`, which must be ascending.
-    pub(in crate::engine) fn groups_not_in(
-        &self,
-        now: Now,
-        known: &[(GroupMark, GroupState)],
-    ) -> Vec<GroupId> {
+    pub(in crate::engine) fn groups_not_in(&self, now: Now, known: &[GroupTimer]) -> Vec<GroupId> {
         let is_known = |group: &Group| {
             known.binary_search(&resume::state(now, group, &self.config.tree)).is_ok()
         };
@@ -73,7 +65,7 @@ impl State {
         &mut self,
         now: Now,
         saved: Vec<(GroupMark, GroupState)>,
-    ) -> Vec<(GroupMark, GroupState)> {
+    ) -> Vec<GroupTimer> {
         let mut states = Map::new();
         states.reserve(saved.len());
         for (mark, state) in saved {
@@ -96,7 +88,8 @@ impl State {
             } else {
                 self.groups.restore(now.instant, id, group.next_flush, 0);
             }
-            resumed.push((mark, resume::timer(now, self.groups.get(id).expect("just listed"))));
+            let state = resume::timer(now, self.groups.get(id).expect("just listed"));
+            resumed.push(GroupTimer { mark, state });
         }
         resumed
     }

@@ -9,7 +9,7 @@ use core::time::Duration;
 use super::CONFIG;
 use crate::{
     alert::{
-        self, AlertBatch,
+        AlertBatch, AlertTimes,
         firing::{Transition, Update},
     },
     cli::Settings,
@@ -26,8 +26,8 @@ use crate::{
         reloader::{Loading, Reloader},
         replication::Replication,
         scheduler::{Scheduler, ShutdownStep, Task, shutdown::SHUTDOWN_GRACE},
-        state::{Downtime, State},
-        storage::{Ack, Storage},
+        state::{Downtime, State, WakeUp},
+        storage::{Ack, AppendOutcome, Storage},
     },
     event::{Event, Level},
     id::{AlertId, CallId, ReadId},
@@ -69,7 +69,7 @@ fn post(state: &mut State, name: &str, job: &str) -> (AlertId, usize) {
     let (mut batch, now) = (AlertBatch::new(), at(0));
     let labels = Labels::from_pairs([("alertname", name), ("job", job)]);
     batch.push_labels(&labels, &Labels::empty(), "", (None, None));
-    let times = alert::times(None, None, Duration::from_secs(300), now.wall).expect("valid");
+    let times = AlertTimes::new(None, None, Duration::from_secs(300), now.wall).expect("valid");
     let posted = batch.iter().next().expect("one alert");
     let Ok(Update { id, transition: Transition::New, .. }) =
         state.upsert(now.wall, None, &posted, times)
@@ -136,9 +136,9 @@ fn downtime_wakes_up_around_an_expiry_and_takes_a_late_wake_up_for_a_pause() {
     downtime.track_expiry(at(0).wall, at(300).wall);
     let deadline = |downtime: &Downtime| downtime.deadline(at(0)).map(|it| it.at);
     assert_eq!(deadline(&downtime), Some(at(297).instant));
-    assert_eq!([296, 297].map(|now| downtime.wake_up(at(now).wall)), [None, Some(false)]);
+    assert_eq!([296, 297].map(|now| downtime.wake_up(at(now).wall)), [None, Some(WakeUp::OnTime)]);
     assert_eq!(deadline(&downtime), Some(at(301).instant));
-    assert_eq!(downtime.wake_up(at(304).wall), Some(true));
+    assert_eq!(downtime.wake_up(at(304).wall), Some(WakeUp::AfterPause));
     assert_eq!(deadline(&downtime), None);
 }
 
@@ -179,7 +179,7 @@ fn storage_acknowledges_a_silence_only_after_its_append() {
         storage.release_acks(now, &mut fx);
         assert!(fx.pop().is_none() && append.sync);
         if is_written {
-            assert_eq!(storage.on_appended(now, append.id, Ok(())), Some(true));
+            assert_eq!(storage.on_appended(now, append.id, Ok(())), AppendOutcome::Succeeded);
             storage.release_acks(now, &mut fx);
             assert!(matches!(
                 drain(&mut fx)[..],

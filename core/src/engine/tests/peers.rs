@@ -1,7 +1,11 @@
 //! Merging notification log entries from peers.
 
 use super::*;
-use crate::{cluster::Source, engine::exchange::Records, nflog};
+use crate::{
+    cluster::Source,
+    engine::{exchange::Records, notification_log::Merged},
+    nflog,
+};
 
 #[test]
 fn an_expired_entry_outlives_an_older_entry_of_a_peer() {
@@ -51,7 +55,10 @@ fn an_alert_is_resent_if_a_peer_resolved_it_at_the_same_instant() {
     core::mem::swap(&mut theirs.firing, &mut theirs.resolved);
     let mut peer = NotificationLog::new(Log::new(Duration::from_secs(60)), Duration::from_secs(60));
     peer.merge(rig.now.wall, &key, theirs.clone());
-    assert_eq!(peer.merge(rig.now.wall, &key, ours.clone()), (true, Some(theirs.clone())));
+    assert_eq!(
+        peer.merge(rig.now.wall, &key, ours.clone()),
+        Merged { has_won: true, overlooked: Some(theirs.clone()) }
+    );
     peer.reconcile(rig.now.wall, &key, &theirs, Duration::from_secs(10));
     let both = peer.get(&key).expect("merged").clone();
     rig.engine.nflog.merge(rig.now.wall, &key, both);

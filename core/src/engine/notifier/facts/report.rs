@@ -1,11 +1,12 @@
 //! The outputs of the notifier.
 
-use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 
 use super::{lease_message::LeaseMessage, verdict::Wait};
 use crate::{
     client,
     delivery::{Attempted, Effect, Finished},
+    engine::notification_log::Abandoned,
     hash::Fingerprint,
     health::Checked,
     history::{audit::AuditRecord, detail::IgnoredReply},
@@ -48,21 +49,6 @@ pub(crate) enum Report {
     GossipLease(Box<LeaseMessage>),
     /// The receiver test of a call has ended.
     Tested(CallId, Vec<IntegrationTestResult>),
-}
-
-/// Pending alerts that will never be delivered as firing.
-#[derive(Debug)]
-pub(crate) struct Abandoned {
-    pub(crate) key: Key,
-    pub(crate) alerts: Arc<[NotificationAlert]>,
-    pub(crate) reason: &'static str,
-}
-
-impl Abandoned {
-    /// Returns the error for history and `/explain`.
-    pub(crate) fn error(&self) -> String {
-        format!("abandoned: {}", self.reason)
-    }
 }
 
 /// A message that a service accepted and could not deliver.

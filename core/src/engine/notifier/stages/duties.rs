@@ -66,7 +66,9 @@ impl Duties {
             let recipients = of_twins.iter().map(|(source, recipient)| (*source, recipient));
             let due = recipients
                 .chain([(&route.receiver, &own)])
-                .filter_map(|recipient| cx.last_due(recipient, copy.hash, &copy.alert))
+                .filter_map(|(source, recipient)| {
+                    cx.last_due(source, recipient, copy.hash, &copy.alert)
+                })
                 .max_by_key(|(due_at, _)| *due_at)
                 .filter(|(_, step)| !steps.is_obsolete(copy, step));
             let overdue = due

@@ -69,7 +69,8 @@ fn is_unmuted_resolution(cx: &mut Context<'_>, key: &Key, copy: &NotificationAle
     let is_resolved = copy.resolved && entry.alert.is_resolved(now);
     let Some(&route) = entry.routes.first() else { return is_resolved };
     let route = config.tree.route(route);
-    let to = (&key.group_key, config.receiver(&key.receiver));
-    let flush = dispatcher::mute(&mut cx.state, cx.log, to, route, now, [id].into());
+    let receiver = config.receiver(&key.receiver);
+    let flush =
+        dispatcher::mute(&mut cx.state, cx.log, &key.group_key, receiver, route, now, [id].into());
     is_resolved && !flush.alerts.is_empty()
 }

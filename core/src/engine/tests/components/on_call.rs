@@ -47,11 +47,11 @@ fn evaluate(
     let mut cx = Context { state, log, records, health, cluster: None, is_synced: true };
     let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, at(seconds).wall);
     let steps = if is_flush {
-        on_call.on_flush(&mut cx, &config, (id, &flush), &[])
+        on_call.on_flush(&mut cx, &config, id, &flush, &[])
     } else {
-        on_call.overdue_steps(&mut cx, &config, (id, &flush))
+        on_call.overdue_steps(&mut cx, &config, id, &flush)
     };
-    steps.iter().map(|(_, alerts)| alerts.len()).collect()
+    steps.iter().map(|selection| selection.alerts.len()).collect()
 }
 
 #[test]

@@ -146,8 +146,9 @@ impl Digest {
         let mut routes = cx.state.alert(id).routes.iter().map(|route| config.tree.route(*route));
         let own = routes.clone().find(|route| route.receiver == self.failed);
         let Some(route) = own.or_else(|| routes.next()) else { return true };
-        let key = (&self.group_key, to);
-        dispatcher::mute(&mut cx.state, cx.log, key, route, now, [id].into()).alerts.is_empty()
+        dispatcher::mute(&mut cx.state, cx.log, &self.group_key, to, route, now, [id].into())
+            .alerts
+            .is_empty()
     }
 
     /// Returns the text that explains the digest to its recipient.

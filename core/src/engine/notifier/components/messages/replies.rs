@@ -247,7 +247,7 @@ fn acknowledge_message(
     let mut audit =
         AuditRecord::new(Some(&author), via, ACKNOWLEDGE, &describe(&id, &draft.matcher_sets));
     let stored =
-        acknowledge::store(now, (id.clone(), &draft), alerts.iter().copied(), config, cx.records);
+        acknowledge::store(now, id.clone(), &draft, alerts.iter().copied(), config, cx.records);
     let answer = match stored {
         Ok(new) => {
             audit.facts.ends_at = Some(new.ends_at);
