@@ -31,6 +31,7 @@ pub(crate) mod replication;
 mod resume;
 pub(crate) mod scheduler;
 mod self_check;
+mod sender;
 mod snapshot;
 pub(crate) mod state;
 pub(crate) mod storage;

@@ -5,10 +5,7 @@ use alloc::{sync::Arc, vec::Vec};
 use crate::{
     alert::Alert,
     cluster::Cluster,
-    engine::{
-        notification_log::{NotificationLog, is_same_integration},
-        state::StateRef,
-    },
+    engine::{notification_log::NotificationLog, sender::is_sent_by, state::StateRef},
     group::Group,
     health::HealthTracker,
     id::{AlertId, GroupId},
@@ -55,7 +52,7 @@ impl Context<'_> {
     ) -> impl Iterator<Item = (MessageId, &Arc<Message>)> {
         let all = self.records.messages().naming(hash);
         all.filter(move |(_, message)| {
-            message.has_reached_nobody() && is_same_integration(&message.key, key)
+            message.has_reached_nobody() && is_sent_by(self.state.config, message, key)
         })
     }
 

@@ -11,6 +11,7 @@ mod inherit;
 mod ledger;
 mod positions;
 mod refired;
+mod relocate;
 mod returned;
 mod successor;
 
@@ -25,10 +26,9 @@ use core::{cell::Cell, time::Duration};
 
 pub(super) use self::{
     backlog::Backlog,
-    inherit::{
-        EntryGroups, MovedPending, OldRoutes, group_key, is_outside, is_same_integration, keys_like,
-    },
+    inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration, keys_like},
     ledger::Cause,
+    relocate::MovedPending,
     returned::ReturnedEntries,
 };
 use self::{ledger::Ledger, refired::Refired, successor::Successor};
@@ -399,8 +399,8 @@ impl NotificationLog {
         self.departed.get(key).is_some_and(|departed| departed.contains_key(&hash))
     }
 
-    /// Closes the entries of a group that has ended without a last notification.
-    pub(super) fn close(&mut self, now: Timestamp, keys: impl Iterator<Item = Key>) {
+    /// Marks the departed alerts of some keys as unconfirmed, so that their next firings are sent.
+    pub(super) fn reopen_departed(&mut self, now: Timestamp, keys: impl Iterator<Item = Key>) {
         if self.departed.is_empty() {
             return;
         }

@@ -9,8 +9,8 @@
 //! | [`stages`] | The steps of one decision, as functions of facts |
 //! | [`facts`] | Shared types, and questions about the engine's state |
 //!
-//! There is at most one delivery per group and integration. [`submit`] opens it, [`decide`] runs the
-//! stages before each attempt, and [`results`] takes the outcome.
+//! There is at most one delivery per group and integration. [`submit`] opens it, [`decide`] runs
+//! the stages before each attempt, and [`results`] takes the outcome.
 
 mod components;
 mod decide;

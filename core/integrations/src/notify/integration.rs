@@ -104,6 +104,13 @@ macro_rules! kinds {
                 }
             }
 
+            /// Returns whether each new firing of an alert is sent even without `send_resolved`.
+            /// That holds for the services that Alertmanager lacks.
+            #[doc(hidden)]
+            pub const fn notifies_every_firing(&self) -> bool {
+                matches!(self.position(), $( $new_position )|*)
+            }
+
             fn settings(&self) -> Settings<'_> {
                 if let Self::Webhook(webhook) = self {
                     $( if let Some(config) = carrier::settings(webhook) {

@@ -6,10 +6,12 @@
 //! | `Deferred::pending` | One mailbox or phone number lacks a page | The shared log entry |
 //! | `Deferred::outdated` | One of them lacks a resolution or a repeat | The shared log entry |
 //!
-//! [`Backlog`] reads the three as one, and `NotificationLog::apply` changes them. Nothing else makes
-//! a page due. An entry's unconfirmed alerts only say what the receiver may believe, a failed
-//! receipt is entered into these tables, and redials and missed calls only decide when they are
-//! tried again.
+//! [`Backlog`] reads the three as one. `NotificationLog::apply` in `ledger.rs` changes them. The
+//! last two also change with their entry: by a delivery, a peer's entry or a move.
+//!
+//! An entry's unconfirmed alerts only say what the receiver may believe. A failed receipt is
+//! entered into these tables, and the notifier's state of phones only decides when they are tried
+//! again.
 
 use crate::nflog::{hashes::has, notified::Deferred};
 

@@ -2,8 +2,8 @@
 //!
 //! A rewritten route gives its groups other keys, and another `group_by` makes other groups of the
 //! same alerts. If a group only has another key, its entry is copied. Alerts that are in other
-//! groups become unconfirmed there, since the receiver may consider them firing. Pending alerts
-//! stay pending.
+//! groups become unconfirmed there, since the receiver may consider them firing. What recipients
+//! lack is moved afterwards, in `relocate`.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -11,7 +11,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Abandoned, Cause, Change, NotificationLog};
+use super::{Change, NotificationLog};
 use crate::{
     alert,
     config::{Config, Receiver},
@@ -19,12 +19,7 @@ use crate::{
     engine::state::StateRef,
     id::{AlertId, GroupId, RouteId},
     map::Map,
-    nflog::{
-        Key, Log, Notified, group_key,
-        hashes::{has, union},
-        log,
-    },
-    on_call::Overrides,
+    nflog::{Key, Log, Notified, group_key, hashes::has, log},
     route::{Route, Tree},
     time::Timestamp,
 };
@@ -58,14 +53,6 @@ impl<'a> OldRoutes<'a> {
 
 /// Log entries, by their receivers.
 type ByReceiver<'a> = BTreeMap<&'a str, Vec<(&'a Key, &'a Notified)>>;
-
-/// The result of moving pending alerts to their current keys.
-#[derive(Default)]
-pub(in crate::engine) struct MovedPending {
-    pub(in crate::engine) still_pending: Vec<AlertId>,
-    /// The alerts that no integration can get any more.
-    pub(in crate::engine) abandoned: Vec<Abandoned>,
-}
 
 /// The last notified state of an alert in one group.
 struct LastState {
@@ -124,7 +111,7 @@ pub(in crate::engine) fn group_key(route: &Route, entry: &alert::Entry) -> Arc<s
 }
 
 /// Returns the keys of all integrations of a receiver for a group.
-fn keys_of<'a>(
+pub(super) fn keys_of<'a>(
     receiver: Option<&'a Receiver>,
     group_key: Arc<str>,
 ) -> impl Iterator<Item = Key> + 'a {
@@ -466,138 +453,6 @@ impl NotificationLog {
             self.mark_unconfirmed(state.now.wall, &key, &hashes);
         }
     }
-
-    /// Moves pending alerts to the keys that they have now: those of the same integration or, if
-    /// they are routed elsewhere, of their new receivers. Unless they `may_have_moved`, only the
-    /// alerts of removed integrations are checked.
-    pub(in crate::engine) fn move_pending(
-        &mut self,
-        state: &StateRef<'_>,
-        overrides: &Overrides,
-        may_have_moved: bool,
-        has_digest: impl Fn(&Key) -> bool,
-    ) -> MovedPending {
-        let exists = |key: &Key| {
-            keys_of(state.config.receiver(&key.receiver), key.group_key.clone())
-                .any(|current| current == *key)
-                && (!is_digest(&key.group_key) || has_digest(key))
-        };
-        let mut from: BTreeMap<u64, Vec<Key>> = BTreeMap::new();
-        for (key, pending) in self.all_pending() {
-            if (may_have_moved && !is_digest(&key.group_key)) || !exists(key) {
-                for &hash in pending.alerts.iter() {
-                    from.entry(hash).or_default().push(key.clone());
-                }
-            }
-        }
-        if from.is_empty() {
-            return MovedPending::default();
-        }
-        // The old keys start with no alerts, so that one which loses all of them is cleared.
-        let mut moved: BTreeMap<Key, Vec<u64>> =
-            from.values().flatten().map(|key| (key.clone(), Vec::new())).collect();
-        // A new group key must not restart the wait for `on_failure`.
-        let mut pending_since = BTreeMap::new();
-        let mut still_pending = Vec::new();
-        let mut orphans: BTreeMap<Key, Vec<AlertId>> = BTreeMap::new();
-        for (id, entry) in state.alerts.iter() {
-            for old in from.get(&entry.nflog_hash).into_iter().flatten() {
-                let config = state.config;
-                let routes = entry.routes.iter().map(|route| config.tree.route(*route));
-                let mut keys = Vec::from_iter(keys_like(config, entry, old));
-                let keeps_receiver = || {
-                    config
-                        .receiver(&old.receiver)
-                        .is_some_and(|receiver| !receiver.integrations.is_empty())
-                        && routes.clone().any(|route| config.can_notify(route, &old.receiver))
-                };
-                if is_digest(&old.group_key) || (!exists(old) && keeps_receiver()) {
-                    keys.clear();
-                } else if keys.contains(old) {
-                    keys = [old.clone()].into();
-                } else if keys.is_empty() {
-                    // Its own route has another receiver now, or has lost a step. The other routes
-                    // take over only if that leaves nobody to notify.
-                    let own =
-                        routes.clone().filter(|route| group_key(route, entry) == old.group_key);
-                    keys = first_keys(state, overrides, entry, own);
-                    if keys.is_empty() {
-                        keys = first_keys(state, overrides, entry, routes);
-                    }
-                    // The receiver of another route may have had the whole firing.
-                    let has_got = |key: &Key| {
-                        let last =
-                            self.get(key).filter(|last| last.timestamp >= entry.alert.starts_at.at);
-                        last.is_some_and(|last| {
-                            has(&last.resolved, entry.nflog_hash)
-                                || entry.alert.is_resolved(last.timestamp)
-                        })
-                    };
-                    if !keys.iter().all(has_got) {
-                        keys.retain(|key| !has_got(key));
-                    } else if keys.iter().any(|key| key.group_key == old.group_key) {
-                        // A step was removed, and the first receiver has had its own page.
-                        continue;
-                    }
-                }
-                if keys.is_empty() {
-                    orphans.entry(old.clone()).or_default().push(id);
-                    continue;
-                }
-                still_pending.push(id);
-                let since = self.pending(old).map_or(state.now.wall, |pending| pending.since);
-                for key in keys.iter().filter(|key| is_same_integration(key, old)) {
-                    let earliest = pending_since.entry(key.clone()).or_insert(since);
-                    *earliest = since.min(*earliest);
-                }
-                for key in keys {
-                    moved.entry(key).or_default().push(entry.nflog_hash);
-                }
-            }
-        }
-        for (key, hashes) in moved {
-            // A key that only gains alerts keeps its own.
-            let own: Vec<u64> = self
-                .pending_alerts(&key)
-                .iter()
-                .copied()
-                .filter(|hash| !from.get(hash).is_some_and(|keys| keys.contains(&key)))
-                .collect();
-            let since = pending_since.get(&key).copied().unwrap_or(state.now.wall);
-            self.apply(since, &key, Cause::Decided(union(&own, &hashes)));
-        }
-        let abandoned = orphans.into_iter().map(|(key, ids)| {
-            let reason = if exists(&key) {
-                "it is now routed to no integration"
-            } else {
-                "its integration was removed"
-            };
-            Abandoned { key, alerts: state.copy(&ids), reason }
-        });
-        MovedPending { still_pending, abandoned: abandoned.collect() }
-    }
-}
-
-/// Returns the keys of the receivers and people whom some routes of an alert notify first. The
-/// receivers of escalation steps wait for their steps.
-fn first_keys<'a>(
-    state: &StateRef<'a>,
-    overrides: &Overrides,
-    entry: &alert::Entry,
-    routes: impl Iterator<Item = &'a Route> + Clone,
-) -> Vec<Key> {
-    let config = state.config;
-    let roster = config.roster(overrides);
-    let mut keys = Vec::new();
-    let first = routes.clone().flat_map(|route| {
-        roster.selected(&route.receiver, state.now.wall).chain([&route.receiver])
-    });
-    for name in BTreeSet::from_iter(first) {
-        for route in routes.clone().filter(|route| config.can_notify(route, name)) {
-            keys.extend(keys_of(config.receiver(name), group_key(route, entry)));
-        }
-    }
-    keys
 }
 
 /// Returns the hashes of a group's alerts, ascending.

@@ -101,8 +101,8 @@ struct Move {
 
 impl NotificationLog {
     /// Moves pending alerts along with their integrations. The entries are shared and must move
-    /// only once, so only the first member moves those. `cluster_position` counts from 0, and is
-    /// `None` without peers.
+    /// only once, so only the first member moves those, with the pages of single recipients in
+    /// them. `cluster_position` counts from 0, and is `None` without peers.
     pub(in crate::engine) fn follow_integrations(
         &mut self,
         now: Timestamp,

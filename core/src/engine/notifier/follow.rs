@@ -1,7 +1,7 @@
 //! What follows a message that a service has accepted: polls for its receipts and replies, redials,
 //! and the notices of acknowledgements and handoffs.
 
-use alloc::{boxed::Box, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, format, sync::Arc, vec::Vec};
 
 use super::{
     Notifier,
@@ -18,7 +18,7 @@ use super::{
         notices::acknowledged,
     },
     facts::{
-        messages::{current_keys, integration_of, known},
+        messages::{current_keys, known},
         missed::ReceiptChange,
         report::{Report, Undelivered},
         verdict::Wait,
@@ -28,7 +28,10 @@ use crate::{
     client::Outcome,
     config::Config,
     delivery::{Ids, Plan, Polled, Role, SentMessage},
-    engine::context::Context,
+    engine::{
+        context::Context,
+        sender::{has_origin, sender_of},
+    },
     id::DeliveryId,
     nflog::Key,
     notify::{
@@ -143,7 +146,10 @@ impl Notifier {
         let now = cx.state.now.instant;
         match old {
             None => {
-                if let Some(sender) = new.and_then(|new| integration_of(cx.state.config, new)) {
+                if let Some(new) = new
+                    && let Some(sender) = sender_of(cx.state.config, new)
+                    && has_origin(sender, new)
+                {
                     self.polls.on_accepted(now, sender);
                 }
             }
@@ -174,6 +180,10 @@ impl Notifier {
 
 // Messages and polls.
 impl Notifier {
+    pub(in crate::engine) fn has_round_of_polls(&self) -> bool {
+        self.polls.next_at().is_some()
+    }
+
     /// Returns the code with which a person can reply to a notification, if it needs one.
     pub(super) fn reply_code(&mut self, cx: &Context<'_>, plan: &Plan) -> Option<Arc<str>> {
         let code = self.replies.reserve_code(cx, plan)?;
@@ -273,6 +283,9 @@ impl Notifier {
         let calls = self.tests.on_polled(is_own, &findings.status, error.as_deref(), is_refused);
         self.report_tests(calls);
         self.apply_findings(cx, &request, findings, error.is_none());
+        if is_refused {
+            self.fail_unreadable_receipts(cx, &request);
+        }
         self.reports.extend(self.polls.on_result(cx.state.now.instant, request, polled));
         self.reports.extend(self.polls.take_recoveries());
         self.polls.start_serial(cx, &mut self.deliveries, ids);
@@ -335,10 +348,32 @@ impl Notifier {
         }
     }
 
+    /// Takes a poll that the service has refused. If a reload has given the sender of a message
+    /// another account, the receipt will never be readable. The message may have been missed, so it
+    /// counts as that.
+    fn fail_unreadable_receipts(&mut self, cx: &mut Context<'_>, request: &PollRequest) {
+        let Query::Receipt(copy) = &request.subject.query else { return };
+        for &PolledMessage { id, .. } in &request.demand.messages {
+            let message = cx.records.messages().get(id);
+            let is_unreadable = message.is_some_and(|message| {
+                message.awaits_receipt()
+                    && sender_of(cx.state.config, message)
+                        .is_some_and(|sender| !has_origin(sender, message))
+            });
+            if is_unreadable {
+                let error = format!(
+                    "{}: the receipt cannot be read with the integration's new settings",
+                    copy.to
+                );
+                self.set_receipt(cx, id, Some(copy), &Receipt::Failed(error));
+            }
+        }
+    }
+
     /// Acts on the receipts in which two versions of a message differ.
     fn on_receipts(&mut self, cx: &mut Context<'_>, change: ReceiptChange<'_>) {
         let ReceiptChange { id, old, new, is_from_peer } = change;
-        let Some(integration) = integration_of(cx.state.config, old) else { return };
+        let Some(integration) = sender_of(cx.state.config, old) else { return };
         let key = Key { index: integration.index, ..old.key.clone() };
         let next_redial = self.phones.on_receipts(cx, integration, &key, change, self.lead(cx));
         self.follow_by(next_redial);

@@ -1,5 +1,6 @@
 //! What a reload does to the notifier's state. The pages that recipients lack are not part of that:
-//! `notification_log/inherit.rs` and `positions.rs` move them.
+//! `notification_log/positions.rs` and `relocate.rs` move them. A call that still rings is not
+//! moved at all: `engine/sender.rs` finds its integration when the receipt is polled.
 
 use alloc::vec::Vec;
 
@@ -115,7 +116,8 @@ impl Notifier {
             }
         }
         let mut keys = Vec::from_iter(self.open.failed_keys().cloned());
-        // `deferred_keys` scans the whole log. Without a tracked message, no receipt can have failed.
+        // `deferred_keys` scans the whole log. Without a tracked message, no receipt can have
+        // failed.
         if !cx.records.messages().is_empty() {
             let behind = cx.log.all_pending().map(|(key, _)| key).chain(cx.log.deferred_keys());
             let missed = behind.filter(|key| {

@@ -1,4 +1,5 @@
-//! The stages of a notification, in the order of `decide.rs`. Each is a function of facts.
+//! The stages of a notification, in the order of `decide.rs`. Each is a function of facts,
+//! except that [`settle`] keeps its own two times.
 //!
 //! [`mute`], [`duties`], [`draft`] and [`recipients`] determine its content. [`settle`], [`wait`]
 //! and [`dedup`] decide whether it is sent now, and [`news`] what it reports as changed. After an

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     config::Limit,
-    delivery::{Basis, End, Failure, Finished, Plan, RETRY_WAIT_MAX},
+    delivery::{Basis, End, Failure, FailureScope, Finished, Plan, RETRY_WAIT_MAX},
     digest_key::is_digest,
     engine::{context::Context, notification_log::integration_data},
     id::DeliveryId,
@@ -148,11 +148,15 @@ impl Notifier {
         let deliveries = &mut self.deliveries;
         let summary =
             self.summaries.find_or_open(deliveries, now.instant, due, scope, plan, urgency);
+        let is_most_severe = urgency.severity < self.summaries.priority(summary).urgency.severity;
         if self.summaries.join(summary, Member { id, reason }, urgency) {
-            Ok(Verdict::Join(reason, summary))
-        } else {
-            Err(Wait::Limit.until_woken())
+            return Ok(Verdict::Join(reason, summary));
         }
+        if is_most_severe && self.throttles.is_queued(summary) {
+            // The summary takes its new rank in the queue.
+            self.deliveries.decide_now(summary);
+        }
+        Err(Wait::Limit.until_woken())
     }
 
     fn left_to_peers(
@@ -234,11 +238,16 @@ impl Notifier {
     }
 
     fn summary_gates(&mut self, cx: &Context<'_>, caller: Caller<'_>) -> Gate {
-        let Caller { id, plan, .. } = caller;
+        let Caller { id, plan, priority } = caller;
         self.throttles.leave_queue(id);
         self.pacing_gate(cx, id, plan)?;
-        // It stands for many notifications, so it ranks with the critical ones.
-        let urgency = Urgency { severity: Severity::Critical, since: plan.since };
+        // A summary stands for many notifications, so it ranks with the critical ones. A call does
+        // not: it would keep the phone from a more severe one.
+        let urgency = if cx.state.config.queues_calls(&plan.log_key) {
+            priority.urgency
+        } else {
+            Urgency { severity: Severity::Critical, since: plan.since }
+        };
         self.throttles.hold(cx.state.now.instant, id, &self.target(cx, plan), urgency, None)?;
         self.phone_gate(cx, caller)?;
         if self.is_stopping { Ok(()) } else { self.acquire_lease(cx, id, plan, false) }
@@ -280,6 +289,7 @@ impl Notifier {
     ) {
         let now = cx.state.now.instant;
         let plan = self.deliveries.plan(id).expect("a delivery with a role has a plan");
+        let is_call = cx.state.config.queues_calls(&plan.log_key);
         self.throttles.on_failure(now, id, &self.target(cx, plan), &failure);
         if let Some((_, data)) = failure.partial {
             // The members record the deferred recipients, who get a summary of their own.
@@ -292,6 +302,9 @@ impl Notifier {
         }
         if self.is_stopping {
             self.deliveries.cancel(now, id);
+        } else if is_call && failure.scope == FailureScope::RateLimit {
+            // It waits in the throttle's queue. During a backoff, a less severe call could pass it.
+            self.deliveries.decide_now(id);
         }
     }
 
@@ -344,8 +357,9 @@ impl Notifier {
                 }
             }
             End::Failed { is_final, .. } => {
-                // A member that has joined late goes on in the next summary, until its own deadline.
-                // After a permanent error or a request that was cut off, it fails with the others.
+                // A member that has joined late goes on in the next summary, until its own
+                // deadline. After a permanent error or a request that was cut off, it fails with
+                // the others.
                 let has_time = now.instant + RETRY_WAIT_MAX < plan.deadline && !self.is_stopping;
                 if has_time && !is_final && !summary.is_unsure {
                     self.deliveries.detach(id, summary.id);

@@ -86,6 +86,57 @@ fn calls_that_wait_together_become_one() {
 }
 
 #[test]
+fn a_second_outage_in_a_firing_group_rings_the_phone_but_not_a_webhook() {
+    for (members, restarts) in [(1, false), (1, true), (3, false)] {
+        let route = "group_interval: 1m, routes: [{receiver: chat, continue: true}, {}]";
+        let chat = "- {name: chat, webhook_configs: [{url: 'http://chat/', send_resolved: false}]}";
+        let mut test = Test::new(members, &calling(route, chat), &[]);
+        test.post_at(0.0, "A/a", 0.0, DAY);
+        test.post_at(0.0, "A/b", 0.0, DAY);
+        test.post_at(100.0, "A/b", 0.0, 100.0);
+        test.until(200.0);
+        if restarts {
+            test.kill(0);
+            test.start(0);
+        }
+        test.post_at(300.0, "A/a", 0.0, DAY);
+        test.post_at(300.0, "A/b", 300.0, DAY);
+        test.until(HOUR);
+        let calls = test.delivered("pager");
+        assert_eq!(test.alerts("pager"), ["+A/a +A/b"; 2], "{members} {restarts}");
+        assert!((300..=365).contains(&calls[1].0), "{members} {restarts}: {calls:?}");
+        if !restarts {
+            assert_eq!(test.alerts("chat"), ["+A/a +A/b"], "{members}");
+        }
+    }
+}
+
+#[test]
+fn after_a_rate_limit_the_first_call_names_the_most_severe_alert() {
+    for limit in ["notifications: 5", "notifications: 1"] {
+        for critical_at in [0.0, 4.0, 10.0, 25.0] {
+            for repaired_at in [40.0, 43.0, 47.0, 55.0] {
+                let text = calling("", "").replace("notifications: 5", limit);
+                let mut test = Test::new(1, &text, &[]);
+                test.set("pager", responds(429, None, 0.0));
+                test.post_groups(0, "Slow", 3, "warning");
+                test.until(critical_at);
+                test.post_groups(0, "Outage", 1, "critical");
+                test.until(repaired_at);
+                test.set("pager", responds(200, None, 0.0));
+                test.until(300.0);
+                let calls = test.delivered("pager");
+                let case = format!("{limit}, {critical_at}, {repaired_at}: {calls:?}");
+                assert!(calls[0].1.contains("Outage0"), "{case}");
+                assert!((calls[0].0 as f64) < repaired_at + 15.0, "{case}");
+                let named = |name: &str| calls.iter().filter(|call| call.1.contains(name)).count();
+                assert_eq!(["Outage0", "Slow0", "Slow1", "Slow2"].map(named), [1; 4], "{case}");
+            }
+        }
+    }
+}
+
+#[test]
 fn two_receivers_with_one_number_get_the_next_two_calls() {
     let route = "routes: [{matchers: [severity=critical], receiver: urgent}]";
     let mut test = Test::new(1, &calling(route, &format!("- name: urgent\n{}", phone())), &[]);

@@ -9,6 +9,7 @@ use campana_core::config::join_extensions;
 use campana_sim::{
     generate::{default_settings, empty},
     parallel::{attempt, for_each},
+    phone_settings,
     play::play_on_fleet,
     schedule::{
         Acknowledgement, Alert, Attempt, Config, Fault, Medium, Outage, OutageKind::Stop, Response,
@@ -341,6 +342,50 @@ fn a_reload_repeats_a_lost_step_only_with_other_settings() {
         (START + 500.0, edited(&schedule, "A2, auth_token: t", "A2, auth_token: u")),
     ];
     assert_eq!(Night::play(ASLEEP, &schedule).step(0), [280.0, 330.0, 500.0]);
+}
+
+/// Returns the configuration of a row with two numbers, in which each of some `numbers` has an
+/// integration of its own at one account. `edit` changes their settings.
+fn one_integration_each(schedule: &Schedule, numbers: [usize; 2], edit: [&str; 2]) -> Config {
+    let [first, second] = numbers.map(|number| {
+        let list = phone_settings(Medium::Call, &[number], false).replace("A1", "A0");
+        let (_, entry) = list.trim_end().split_once(": [").expect("a list");
+        entry.strip_suffix(']').expect("a list").replace(edit[0], edit[1])
+    });
+    let shared = phone_settings(Medium::Call, &[0, 1], false);
+    edited(schedule, &shared, &format!("  twilio_configs: [{first}, {second}]\n"))
+}
+
+#[test]
+fn a_missed_call_follows_its_integration_through_a_reload_while_it_rings() {
+    const NO_EDIT: [&str; 2] = ["A0", "A0"];
+    const NEW_SENDER: [&str; 2] = ["+15559999999", "+15559999998"];
+    let reloads = [([1, 0], NO_EDIT), ([0, 1], NEW_SENDER), ([1, 0], NEW_SENDER)];
+    for members in [1, 3] {
+        for (order, edit) in reloads {
+            let row = Row { members, numbers: &[Number::RingsOut, Number::Answers], ..ASLEEP };
+            let mut schedule = Schedule { end: START + 300.0, ..row.schedule() };
+            schedule.reloads = vec![(START + 60.0, one_integration_each(&schedule, order, edit))];
+            schedule.config = one_integration_each(&schedule, [0, 1], NO_EDIT);
+            let night = Night::play(row, &schedule);
+            let (missed, answered) = (night.pages(0, 0), night.pages(1, 0));
+            let case = format!("{members}, {order:?}, {edit:?}: {missed:?} {answered:?}");
+            assert!(missed.len() == 2 && count(&missed, 91.0..110.0) == 1, "{case}");
+            assert_eq!(answered.len(), 1, "{case}");
+        }
+    }
+}
+
+#[test]
+fn a_call_whose_receipt_a_new_account_cannot_read_is_placed_again() {
+    for (account, calls) in [("A0", 1), ("A7", 2)] {
+        let mut schedule = Schedule { end: START + 300.0, ..ASLEEP.schedule() };
+        schedule.poll_faults = vec![Span::new(START + 50.0, DAY)];
+        let config = edited(&schedule, "account_sid: A0", &format!("account_sid: {account}"));
+        schedule.reloads = vec![(START + 50.0, config)];
+        let pages = Night::play(ASLEEP, &schedule).pages(0, 0);
+        assert_eq!(pages.len(), calls, "{account}: {pages:?}");
+    }
 }
 
 #[test]

@@ -55,6 +55,79 @@ fn a_deferred_number_gets_an_alert_that_has_resolved_and_delays_no_other_number(
     }
 }
 
+/// Returns a test at second 60, by which an alert has fired and resolved, and the second number has
+/// got neither. Also returns its configuration.
+fn with_deferred_number(members: u32) -> (Test, String) {
+    let text = config("group_interval: 30s", "")
+        .replace("webhook_configs: [{url: 'http://pager/'}]", NUMBERS);
+    let mut test = Test::new(members, &text, &[]);
+    test.set_number(2, 500);
+    test.post_at(0.0, "A/a", 0.0, 10.0);
+    test.until(60.0);
+    assert_eq!(test.messages(), ["firing resolved", "", "firing resolved"]);
+    (test, text)
+}
+
+#[test]
+fn the_page_of_a_deferred_number_moves_to_its_new_group_and_is_sent_once() {
+    for (members, restarts) in [(1, false), (1, true), (3, false)] {
+        let (mut test, old) = with_deferred_number(members);
+        let new = old.replace("[alertname]", "[alertname, instance]");
+        if restarts {
+            test.kill(0);
+        }
+        test.fleet.reload(&new).expect("valid");
+        if restarts {
+            test.start(0);
+        }
+        test.until(100.0);
+        test.set_number(2, 200);
+        test.until(300.0);
+        assert_eq!(test.messages(), ["firing resolved"; 3], "{members} {restarts}");
+        test.fleet.reload(&old).expect("valid");
+        test.until(HOUR);
+        assert_eq!(test.messages(), ["firing resolved"; 3], "{members} {restarts}");
+    }
+}
+
+#[test]
+fn the_page_of_a_deferred_number_goes_to_the_new_receiver_of_its_route() {
+    let (mut test, old) = with_deferred_number(1);
+    let new = old.replace("receiver: team", "receiver: other")
+        + "- name: other\n  webhook_configs: [{url: 'http://other/'}]\n";
+    test.fleet.reload(&new).expect("valid");
+    test.until(HOUR);
+    assert_eq!(test.alerts("other"), ["+A/a", "-A/a"]);
+}
+
+#[test]
+fn the_page_of_a_deferred_number_is_abandoned_with_its_integration() {
+    let (mut test, _) = with_deferred_number(1);
+    test.fleet.reload(&config("group_interval: 30s", "")).expect("valid");
+    test.until(70.0);
+    let errors = test.fleet.world.errors();
+    let abandoned = errors.iter().filter(|error| error.contains("its integration was removed"));
+    assert_eq!(abandoned.count(), 1, "{errors:?}");
+}
+
+#[test]
+fn the_page_of_a_deferred_number_stays_when_its_integration_moves_up() {
+    for members in [1, 3] {
+        let first = "{api_url: 'http://first', account_sid: b, auth_token: t, from: f, to: ['+15555550109']}";
+        let (mut test, one) = with_deferred_number(members);
+        let two = one.replace("twilio_configs: [", &format!("twilio_configs: [{first}, "));
+        for (second, text) in [(70.0, &two), (100.0, &one)] {
+            test.until(second);
+            test.fleet.reload(text).expect("valid");
+        }
+        test.until(130.0);
+        test.set_number(2, 200);
+        test.until(HOUR);
+        assert_eq!(test.messages(), ["firing resolved"; 3], "{members}");
+        assert!(!test.fleet.world.errors().iter().any(|error| error.contains("bandoned")));
+    }
+}
+
 #[test]
 fn an_acknowledgement_withdraws_the_step_of_a_deferred_number() {
     let text =

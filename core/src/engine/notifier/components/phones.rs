@@ -20,7 +20,7 @@ use alloc::{
 use core::time::Duration;
 
 pub(crate) use self::line::{Caller, Dial};
-use self::{line::Line, missed::LostPages, redials::Redials};
+use self::{line::Line, missed::MissedPages, redials::Redials};
 use crate::{
     cow::Sorted,
     delivery::{Deliveries, Plan},
@@ -32,6 +32,7 @@ use crate::{
             messages::{called_numbers, current_keys, is_acknowledged, is_still_firing},
             missed::{ReceiptChange, repeated_pages},
         },
+        sender::{current_key, is_sent_by},
     },
     id::DeliveryId,
     label::Severity,
@@ -51,7 +52,7 @@ pub(crate) struct Phones {
     line: Line,
     redials: Redials,
     /// The failed receipts of open deliveries since their last flush.
-    missed: BTreeMap<DeliveryId, LostPages>,
+    missed: BTreeMap<DeliveryId, MissedPages>,
 }
 
 // Calls.
@@ -173,7 +174,8 @@ impl Phones {
             }
             let pages = repeated_pages(cx, call)
                 .filter(|alert| !is_acknowledged(cx, cx.state.alert(*alert).nflog_hash));
-            for (key, hashes) in current_keys(cx, pages, &call.key, is_digest(&call.key)) {
+            let key = current_key(config, call);
+            for (key, hashes) in current_keys(cx, pages, &key, is_digest(&key)) {
                 let alerts = union(cx.log.pending_alerts(&key), &sorted(hashes));
                 all.put(key, Pending::new(call.pending_since, alerts), |_, _| true);
             }
@@ -228,7 +230,7 @@ impl Phones {
         let mut calls = number.pending.iter().flat_map(|hash| cx.records.messages().naming(*hash));
         !called_numbers(&plan.integration).is_empty()
             && calls.any(|(id, call)| {
-                is_same_integration(&call.key, &plan.log_key)
+                is_sent_by(cx.state.config, call, &plan.log_key)
                     && call.failed().any(|failed| failed.to == number.recipient)
                     && self.line.is_ringing(cx, id, call)
             })

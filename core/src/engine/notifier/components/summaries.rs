@@ -1,7 +1,7 @@
 //! Summaries, which make the attempts for the notifications above a limit.
 //!
-//! Before each attempt, a summary's members are decided again. Those that are still due are attached
-//! to it, and end as it does. It has no log entry of its own.
+//! Before each attempt, a summary's members are decided again. Those that are still due are
+//! attached to it, and end as it does. It has no log entry of its own.
 
 mod content;
 

@@ -142,6 +142,10 @@ impl Throttles {
         true
     }
 
+    pub(crate) fn is_queued(&self, id: DeliveryId) -> bool {
+        self.queued.contains_key(&id)
+    }
+
     pub(crate) fn leave_queue(&mut self, id: DeliveryId) {
         if let Some((scope, urgency)) = self.queued.remove(&id)
             && let Some(throttle) = self.all.get_mut(&scope)

@@ -9,8 +9,9 @@ use crate::{
     engine::{
         context::Context,
         notification_log::{group_key, keys_like},
+        sender::sender_of,
     },
-    hash::{Fingerprint, xxh64_seeded},
+    hash::Fingerprint,
     id::AlertId,
     label::Labels,
     nflog::Key,
@@ -32,20 +33,6 @@ const REPEATS_FOR: Duration = Duration::from_secs(3 * 3600);
 /// Maximum characters of an author in a text. The rest is cut off.
 const NAME_CHARS_MAX: usize = 64;
 
-/// Returns the integration that has sent a message. A reload may have moved or removed it.
-pub(crate) fn integration_of<'a>(
-    config: &'a Config,
-    message: &Message,
-) -> Option<&'a Arc<Integration>> {
-    let integrations = &config.receiver(&message.key.receiver)?.integrations;
-    let candidates = integrations.iter().filter(|integration| {
-        let follower = integration.kind.follower();
-        *integration.name == *message.key.integration
-            && follower.is_some_and(|follower| hash_of(&follower.origin()) == message.origin)
-    });
-    candidates.min_by_key(|integration| integration.index != message.key.index)
-}
-
 /// Returns the numbers that an integration calls; none if it places no calls.
 pub(crate) fn called_numbers(integration: &Integration) -> &[String] {
     integration.kind.follower().map_or(&[], |follower| follower.called_numbers())
@@ -53,7 +40,7 @@ pub(crate) fn called_numbers(integration: &Integration) -> &[String] {
 
 /// Returns whether the service may still be repeating a message.
 pub(crate) fn is_repeating(config: &Config, message: &Message, now: Timestamp) -> bool {
-    let follower = integration_of(config, message).and_then(|sender| sender.kind.follower());
+    let follower = sender_of(config, message).and_then(|sender| sender.kind.follower());
     message.replies != Replies::Closed
         && now.since(message.as_of) < REPEATS_FOR
         && follower.is_some_and(|follower| follower.abilities().cancels)
@@ -180,9 +167,4 @@ pub(crate) fn notification_of(
 /// Returns the start of an author's name, without control characters.
 pub(crate) fn printable(name: &str) -> String {
     name.trim().chars().filter(|letter| !letter.is_control()).take(NAME_CHARS_MAX).collect()
-}
-
-/// Returns the hash that stands for an account, an origin or a notice in shared records.
-pub(crate) fn hash_of(parts: &[&str]) -> u64 {
-    parts.iter().fold(0, |hash, part| xxh64_seeded(part.as_bytes(), hash))
 }

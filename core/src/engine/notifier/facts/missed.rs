@@ -5,7 +5,10 @@ use super::messages::{called_numbers, find_alert, has_ended, known};
 use crate::{
     alert::firing::{End, started_after},
     delivery::Plan,
-    engine::{context::Context, notification_log::is_same_integration},
+    engine::{
+        context::Context,
+        sender::{current_key, is_sent_by},
+    },
     id::AlertId,
     nflog::Key,
     notify::NotificationAlert,
@@ -32,7 +35,7 @@ pub(crate) struct ReceiptChange<'a> {
 pub(crate) fn failed_at(cx: &Context<'_>, key: &Key, hash: u64) -> Option<Timestamp> {
     let failed = cx.records.messages().naming(hash).filter(|(id, message)| {
         message.failed().next().is_some()
-            && is_same_integration(&message.key, key)
+            && is_sent_by(cx.state.config, message, key)
             && !has_ended(cx, &id.acknowledgement(), hash)
     });
     failed.map(|(_, message)| message.as_of).max()
@@ -65,10 +68,11 @@ pub(crate) fn maybe_flapping(
 /// Returns the alerts that a message has repeated because an earlier one reached nobody. They may
 /// be resolved, but no flush has found that.
 pub(crate) fn repeated_pages(cx: &Context<'_>, message: &Message) -> impl Iterator<Item = AlertId> {
+    let key = current_key(cx.state.config, message);
     known(cx, message).filter(move |alert| {
         let entry = cx.state.alert(*alert);
         !entry.is_missing_from_a_group()
-            && cx.lost_messages(&message.key, entry.nflog_hash).any(|(id, earlier)| {
+            && cx.lost_messages(&key, entry.nflog_hash).any(|(id, earlier)| {
                 (message.pending_since..message.as_of).contains(&earlier.as_of)
                     && !has_ended(cx, &id.acknowledgement(), entry.nflog_hash)
             })
@@ -96,7 +100,7 @@ pub(crate) fn has_missed_call(
 ) -> bool {
     !called_numbers(&plan.integration).is_empty()
         && cx.records.messages().naming(copy.hash).any(|(_, call)| {
-            is_same_integration(&call.key, &plan.log_key)
+            is_sent_by(cx.state.config, call, &plan.log_key)
                 && call.failed().any(|failed| failed.to == number)
                 && !started_after(&copy.alert, call.as_of)
         })

@@ -27,7 +27,8 @@ pub(crate) struct Delay {
     pub(crate) until: Option<Instant>,
 }
 
-/// Why a due notification is not sent yet. Every wait has a time limit.
+/// Why a due notification is not sent yet. Every wait has a time limit, but a service can keep
+/// rate limiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wait {
     /// The silences and the log of the peers have not arrived.
@@ -40,12 +41,13 @@ pub(crate) enum Wait {
     OwnLease,
     /// The senders may not have posted all alerts again yet.
     WarmUp,
+    /// The service is rate limiting, or its known quota is used up.
     RateLimit,
     /// The circuit breaker paces retries.
     EndpointDown,
-    /// The notification is part of the receiver's next summary.
+    /// The notification is part of the receiver's next summary, or is left to a peer's.
     Limit,
-    /// The phone is in another call, or a more severe one goes first.
+    /// The call waits for its turn at the phone; `components/phones/line.rs` has the reasons.
     Call,
 }
 

@@ -52,7 +52,7 @@ pub(crate) fn decide(
 ) -> Decision {
     let plan = candidate.plan;
 
-    // 1. Single recipients lack what the entry has as delivered, so the entry says nothing.
+    // 1. A follow-up to recipients who missed a message. The entry has only what the others got.
     if let Some(Audience::FollowUp { recipients, .. }) = candidate.audience {
         return Decision::Notify(reason_of_follow_up(cx, plan, recipients));
     }

@@ -1,7 +1,8 @@
 //! The retry stage: what follows an attempt that has not reached everybody.
 //!
-//! [`crate::delivery`] repeats attempts with backoff until the deadline of the flush, and asks for a
-//! new decision before each. After the deadline, the next flush continues with the [`Open`] state.
+//! [`crate::delivery`] repeats attempts with backoff until the deadline of the flush, and asks for
+//! a new decision before each. After the deadline, the next flush continues with the [`Open`]
+//! state.
 
 use super::dedup;
 use crate::{

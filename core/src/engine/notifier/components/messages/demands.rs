@@ -18,7 +18,8 @@ use crate::{
     engine::{
         context::Context,
         naming::integration_id,
-        notifier::facts::messages::{integration_of, is_repeating, unanswered},
+        notifier::facts::messages::{is_repeating, unanswered},
+        sender::{has_origin, sender_of},
     },
     health::IntegrationKey,
     notify::{
@@ -104,11 +105,12 @@ impl Demands {
         let now = cx.state.now.wall;
         let config = cx.state.config;
         let &Tracked { id, ref message, is_newest } = tracked;
-        let Some(integration) = integration_of(config, message) else { return };
+        let Some(integration) = sender_of(config, message) else { return };
         let receiver = &message.key.receiver;
         let replies = replies::close_if_answered(cx, id, message);
-        let awaits_reply = replies <= Replies::Awaited
-            && config.takes_replies(receiver)
+        let reads_replies = config.takes_replies(receiver) && has_origin(integration, message);
+        let awaits_reply = reads_replies
+            && replies <= Replies::Awaited
             && unanswered(cx, id, message).next().is_some();
         let must_cancel = is_repeating(config, message, now)
             && !ringing::is_canceled_with_group(cx, message)

@@ -13,9 +13,10 @@ use crate::{
     engine::{
         context::Context,
         notifier::facts::{
-            messages::{REPLY_REPORTED_FOR, hash_of, unanswered},
+            messages::{REPLY_REPORTED_FOR, unanswered},
             report::Report,
         },
+        sender::hash_of,
     },
     nflog::{Key, hashes::sorted, notified::CLOCK_SKEW_MAX},
     notify::follow::{Reply, ReplyForm},

@@ -24,9 +24,10 @@ use crate::{
     engine::{
         context::Context,
         notifier::facts::{
-            messages::{hash_of, known, notification_of},
+            messages::{known, notification_of},
             report::Report,
         },
+        sender::hash_of,
         submission::side_plan,
     },
     health::{Check, IntegrationKey},
@@ -265,7 +266,8 @@ impl Polls {
         let Some(user) = demand.users.first() else { return };
         let oldest = demand.messages.last().and_then(|oldest| cx.records.messages().get(oldest.id));
         let since = oldest.map_or(now.wall, |message| message.as_of);
-        // The templates of the integration's settings get one alert of the message, if there is one.
+        // The templates of the integration's settings get one alert of the message, if there is
+        // one.
         let alerts = oldest.map_or_else(Vec::new, |message| known(cx, message).take(1).collect());
         let key = match oldest {
             Some(message) => message.key.clone(),

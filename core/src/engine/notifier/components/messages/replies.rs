@@ -24,6 +24,7 @@ use crate::{
             report::{AcceptedReply, Report},
         },
         on_call::acknowledge,
+        sender::current_key,
     },
     hash::{Fingerprint, xxh64, xxh64_seeded},
     history::{
@@ -86,7 +87,8 @@ pub(super) enum Answer {
 struct Doubts {
     /// Whether this member lacks an open alert of the message.
     lacks_alert: bool,
-    /// Whether an alert has resolved since the last flush, and may fire again without a new message.
+    /// Whether an alert has resolved since the last flush, and may fire again without a new
+    /// message.
     may_flap: bool,
 }
 
@@ -382,7 +384,7 @@ fn is_answered(cx: &Context<'_>, id: MessageId, message: &Message) -> bool {
     if own.clone().next().is_some() {
         return own.all(|hash| is_acknowledged(cx, hash));
     }
-    cx.log.get(&message.key).is_some_and(|entry| {
+    cx.log.get(&current_key(cx.state.config, message)).is_some_and(|entry| {
         !entry.firing.is_empty() && entry.firing.iter().all(|hash| is_acknowledged(cx, *hash))
     })
 }

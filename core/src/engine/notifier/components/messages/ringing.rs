@@ -9,8 +9,9 @@ use crate::{
         notification_log::{group_key, is_outside, is_same_integration, keys_like},
         notifier::facts::{
             due, limit_marks,
-            messages::{TRACKED_PER_GROUP_MAX, has_ended, integration_of, is_acknowledged},
+            messages::{TRACKED_PER_GROUP_MAX, has_ended, is_acknowledged},
         },
+        sender::sender_of,
     },
     hash::Fingerprint,
     id::AlertId,
@@ -71,7 +72,7 @@ pub(super) fn is_canceled_with_group(cx: &Context<'_>, message: &Message) -> boo
 }
 
 fn sends_resolved(cx: &Context<'_>, message: &Message) -> bool {
-    integration_of(cx.state.config, message).is_some_and(|integration| integration.send_resolved)
+    sender_of(cx.state.config, message).is_some_and(|integration| integration.send_resolved)
 }
 
 /// Returns why a message need not ring for one of its alerts, or `None` if it must go on. `alert`

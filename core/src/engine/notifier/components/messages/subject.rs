@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use crate::{
-    engine::notifier::facts::messages::hash_of,
+    engine::sender::hash_of,
     notify::{Integration, follow::Query},
 };
 

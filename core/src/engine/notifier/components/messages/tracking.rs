@@ -12,8 +12,9 @@ use crate::{
         context::Context,
         notification_log::is_same_integration,
         notifier::facts::messages::{
-            REPLY_REPORTED_FOR, TRACKED_PER_GROUP_MAX, hash_of, hashes_of, is_repeating,
+            REPLY_REPORTED_FOR, TRACKED_PER_GROUP_MAX, hashes_of, is_repeating,
         },
+        sender::hash_of,
     },
     hash::xxh64,
     nflog::{

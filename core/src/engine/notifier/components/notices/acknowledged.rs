@@ -15,8 +15,9 @@ use crate::{
         context::Context,
         notifier::facts::{
             due::DigestKey,
-            messages::{has_ended, hash_of, notification_of, printable},
+            messages::{has_ended, notification_of, printable},
         },
+        sender::hash_of,
         submission::side_plan,
     },
     id::AlertId,
@@ -52,8 +53,8 @@ impl Announcements {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// Schedules the notices of a recent acknowledgement, and returns their time. `is_own` says that
-    /// this member has created it.
+    /// Schedules the notices of a recent acknowledgement, and returns their time. `is_own` says
+    /// that this member has created it.
     pub(crate) fn schedule(
         &mut self,
         cx: &Context<'_>,

@@ -15,9 +15,10 @@ use crate::{
     engine::{
         context::Context,
         notifier::facts::{
-            messages::{hash_of, is_acknowledged, printable},
+            messages::{is_acknowledged, printable},
             position::Position,
         },
+        sender::hash_of,
         submission::side_plan,
     },
     label::{Labels, Severity},

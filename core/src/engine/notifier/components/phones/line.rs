@@ -1,8 +1,15 @@
 //! Calls under a limit: a phone gets one at a time. Those that would queue up join the summary, so
 //! at most one call of an integration waits in front of that.
 //!
-//! A phone is busy from an attempt until the receipt of its call is final. Receipts are shared, so
-//! the calls of peers count too.
+//! [`Line::ask`] lets a call wait:
+//!
+//! 1. while its phone is busy, which is from an attempt until the receipt of that call is final.
+//!    Receipts are shared, so the calls of peers count too;
+//! 2. for a second, so that the other calls of its burst can join it;
+//! 3. for a pause after the last call, and for the *lead*: the head start of the cluster members
+//!    before this one;
+//! 4. behind a call with a lower [`Rank`];
+//! 5. for the next flush, if it is a retry that the deadline could cut off.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc};
 use core::{cmp::Reverse, time::Duration};
@@ -13,9 +20,10 @@ use crate::{
         context::Context,
         notification_log::is_same_integration,
         notifier::facts::{
-            messages::{called_numbers, integration_of},
+            messages::called_numbers,
             urgency::{Priority, Urgency},
         },
+        sender::sender_of,
     },
     id::DeliveryId,
     label::Severity,
@@ -323,7 +331,7 @@ impl Line {
             let life = if self.is_in_progress(id) { CALL_TIME_MAX } else { EVIDENCE_LIFE };
             let mut copies = message.copies.iter();
             let is_call = || {
-                let sender = integration_of(cx.state.config, message);
+                let sender = sender_of(cx.state.config, message);
                 sender.is_some_and(|sender| !called_numbers(sender).is_empty())
             };
             cx.state.now.wall.since(message.as_of) < life

@@ -96,7 +96,7 @@ impl Redials {
             let timer = now.instant + due_at.since(now.wall).min(REDIAL_AFTER) + lead;
             Redial { call: id, due_at, timer: Some(timer) }
         };
-        let is_first_miss = |hash| cx.lost_messages(&call.key, hash).all(|(lost, _)| lost == id);
+        let is_first_miss = |hash| cx.lost_messages(&key, hash).all(|(lost, _)| lost == id);
         let redial = match earlier {
             None => due(call.as_of + REDIAL_AFTER),
             // The call was placed before the earlier redial was due, which keeps its time.

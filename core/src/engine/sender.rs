@@ -1,0 +1,86 @@
+//! Finds the integration that has sent a tracked message.
+//!
+//! A message's record names a position in its receiver. A reload or a restart may since have moved
+//! or edited the integration, and the members of a cluster reload at different times. So the record
+//! never changes, and each member looks the sender up in its own configuration.
+
+use alloc::{string::String, sync::Arc};
+
+use crate::{
+    config::Config, hash::xxh64_seeded, nflog::Key, notify::Integration, on_call::message::Message,
+};
+
+/// How well an integration matches a message. The best match has the greatest value.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Match {
+    /// How many of the following hold.
+    count: u8,
+    has_number: bool,
+    has_origin: bool,
+    has_position: bool,
+}
+
+/// Returns the integration that has sent a message, unless it was removed.
+///
+/// A chat integration with another channel or room counts as another one. A phone integration with
+/// another account or sender does not, because its missed calls must still be repeated.
+pub(super) fn sender_of<'a>(config: &'a Config, message: &Message) -> Option<&'a Arc<Integration>> {
+    let integrations = config.receiver(&message.key.receiver)?.integrations.iter();
+    let candidates = integrations
+        .filter(|integration| *integration.name == *message.key.integration)
+        .filter_map(|integration| Some((compare(integration, message)?, integration)));
+    // Of equal matches, the first wins.
+    let best = candidates.rev().max_by(|(one, _), (other, _)| one.cmp(other));
+    best.map(|(_, integration)| integration)
+}
+
+/// Returns the key of a message, with the position that its sender has now.
+pub(super) fn current_key(config: &Config, message: &Message) -> Key {
+    Key { index: current_index(config, message), ..message.key.clone() }
+}
+
+/// Returns whether the integration that has a key now is the sender of a message.
+pub(super) fn is_sent_by(config: &Config, message: &Message, key: &Key) -> bool {
+    message.key.receiver == key.receiver
+        && message.key.integration == key.integration
+        && current_index(config, message) == key.index
+}
+
+/// Returns whether an integration still has the account and the sender, channel or room of a
+/// message. Only then can it read the replies, and rely on finding the receipts.
+pub(super) fn has_origin(integration: &Integration, message: &Message) -> bool {
+    integration
+        .kind
+        .follower()
+        .is_some_and(|follower| hash_of(&follower.origin()) == message.origin)
+}
+
+/// Returns whether an integration calls or texts one of the phone numbers of a message.
+pub(super) fn has_number(integration: &Integration, message: &Message) -> bool {
+    numbers(integration).any(|number| message.copies.iter().any(|copy| copy.to == *number))
+}
+
+/// Returns the hash that stands for an account, an origin or a notice in shared records.
+pub(super) fn hash_of(parts: &[&str]) -> u64 {
+    parts.iter().fold(0, |hash, part| xxh64_seeded(part.as_bytes(), hash))
+}
+
+fn numbers(integration: &Integration) -> impl Iterator<Item = &String> {
+    let follower = integration.kind.follower().into_iter();
+    follower.flat_map(|follower| follower.called_numbers().iter().chain(follower.texted_numbers()))
+}
+
+fn current_index(config: &Config, message: &Message) -> u32 {
+    sender_of(config, message).map_or(message.key.index, |sender| sender.index)
+}
+
+/// Returns `None` if an integration cannot be the sender of a message.
+fn compare(integration: &Integration, message: &Message) -> Option<Match> {
+    let is_phone = numbers(integration).next().is_some();
+    let has_number = has_number(integration, message);
+    let has_origin = has_origin(integration, message);
+    let has_position = integration.index == message.key.index;
+    let count = u8::from(has_number) + u8::from(has_origin) + u8::from(has_position);
+    let is_possible = if is_phone { count > 0 } else { has_origin };
+    is_possible.then_some(Match { count, has_number, has_origin, has_position })
+}
