@@ -5,6 +5,7 @@ mod environment;
 mod ignored;
 mod layers;
 mod manifests;
+mod notifier;
 mod shape;
 mod source;
 mod words;
