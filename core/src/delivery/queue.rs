@@ -38,12 +38,14 @@ pub(super) fn integration_key(plan: &Plan) -> IntegrationKey {
 /// The slots and queues of all integrations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Queues {
-    /// The pools with waiting deliveries. Every poll visits them all, so that needs no lookup.
+    /// The pools with waiting deliveries. They are visited together, so that needs no lookup.
     backlogged: BTreeMap<Pool, Queue>,
     /// The other pools that have an occupied slot.
     busy: BTreeMap<Pool, Queue>,
     /// The number of occupied slots in all pools.
     in_flight: usize,
+    /// Whether a delivery was queued or a slot freed since the slots were last assigned.
+    has_changed: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -66,11 +68,16 @@ impl Queues {
         let queue = (self.backlogged.entry(pool))
             .or_insert_with_key(|pool| self.busy.remove(pool).unwrap_or_default());
         queue.waiting.insert((since, id));
+        self.has_changed = true;
     }
 
     /// Gives the free slots to the deliveries that have waited longest, and returns them.
     pub(super) fn assign_slots(&mut self) -> Vec<DeliveryId> {
         let mut assigned = Vec::new();
+        // Every poll asks, and in a storm hundreds of pools wait.
+        if !core::mem::take(&mut self.has_changed) {
+            return assigned;
+        }
         let in_flight = &mut self.in_flight;
         self.busy.extend(self.backlogged.extract_if(.., |_, queue| {
             while queue.has_room(*in_flight)
@@ -90,6 +97,7 @@ impl Queues {
         let Some(queue) = self.backlogged.get_mut(pool).or(self.busy.get_mut(pool)) else { return };
         if queue.active.remove(&id) {
             self.in_flight -= 1;
+            self.has_changed = true;
         } else {
             queue.waiting.remove(&(since, id));
         }
