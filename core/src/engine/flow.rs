@@ -752,7 +752,7 @@ impl Engine {
         };
         let config = self.state.config();
         let keys = self.nflog.used_keys(config, config.tree.route(group.route), group.key.clone());
-        self.nflog.reopen_departed(now.wall, keys);
+        self.nflog.close(now.wall, keys);
     }
 }
 

@@ -22,7 +22,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::{cell::Cell, time::Duration};
+use core::{cell::Cell, ops::Range, time::Duration};
 
 pub(super) use self::{
     backlog::Backlog,
@@ -399,8 +399,36 @@ impl NotificationLog {
         self.departed.get(key).is_some_and(|departed| departed.contains_key(&hash))
     }
 
-    /// Marks the departed alerts of some keys as unconfirmed, so that their next firings are sent.
-    pub(super) fn reopen_departed(&mut self, now: Timestamp, keys: impl Iterator<Item = Key>) {
+    /// Marks the alerts of a plan as unconfirmed that have departed, and started a new firing since
+    /// they were sent. An alert that returns with its old start was only resolved by one of its
+    /// senders, and stays delivered.
+    ///
+    /// Departures are not stored. If an alert was sent before this run, any firing counts that has
+    /// started after the last flush of the earlier run.
+    pub(super) fn reopen_new_firings(
+        &mut self,
+        now: Timestamp,
+        plan: &Plan,
+        downtime: Range<Timestamp>,
+    ) {
+        let key = &plan.log_key;
+        let last_flush_at = downtime.start - plan.deadline.since(plan.due);
+        let Some(entry) = self.get(key) else { return };
+        let is_new_firing = |copy: &&NotificationAlert| {
+            let sent_at = entry.sent_at(copy.hash);
+            let may_have_departed =
+                sent_at < downtime.end && firing::started_after(&copy.alert, last_flush_at);
+            entry.fires(copy.hash)
+                && firing::started_after(&copy.alert, sent_at)
+                && (may_have_departed || self.has_departed(key, copy.hash))
+        };
+        let firing = plan.notification.alerts.iter().filter(|copy| !copy.resolved);
+        let hashes = Vec::from_iter(firing.filter(is_new_firing).map(|copy| copy.hash));
+        self.mark(now, key, &hashes, Uncertainty::Firing);
+    }
+
+    /// Closes the entries of a group that has ended without a last notification.
+    pub(super) fn close(&mut self, now: Timestamp, keys: impl Iterator<Item = Key>) {
         if self.departed.is_empty() {
             return;
         }

@@ -1,4 +1,4 @@
-//! Finds the integration that has sent a tracked message.
+//! Finds the integration that has sent a tracked message, or that has a recipient.
 //!
 //! A message's record names a position in its receiver. A reload or a restart may since have moved
 //! or edited the integration, and the members of a cluster reload at different times. So the record
@@ -7,7 +7,11 @@
 use alloc::{string::String, sync::Arc};
 
 use crate::{
-    config::Config, hash::xxh64_seeded, nflog::Key, notify::Integration, on_call::message::Message,
+    config::Config,
+    hash::xxh64_seeded,
+    nflog::Key,
+    notify::{Integration, Kind},
+    on_call::message::Message,
 };
 
 /// How well an integration matches a message. The best match has the greatest value.
@@ -15,6 +19,7 @@ use crate::{
 struct Match {
     /// How many of the following hold.
     count: u8,
+    has_all_numbers: bool,
     has_number: bool,
     has_origin: bool,
     has_position: bool,
@@ -55,9 +60,20 @@ pub(super) fn has_origin(integration: &Integration, message: &Message) -> bool {
         .is_some_and(|follower| hash_of(&follower.origin()) == message.origin)
 }
 
-/// Returns whether an integration calls or texts one of the phone numbers of a message.
+/// Returns whether an integration reaches one of the phone numbers of a message in the same way:
+/// by a call or by an SMS.
 pub(super) fn has_number(integration: &Integration, message: &Message) -> bool {
-    numbers(integration).any(|number| message.copies.iter().any(|copy| copy.to == *number))
+    message.copies.iter().any(|copy| may_have_sent(integration, &copy.to, &copy.id))
+}
+
+/// Returns whether an integration may notify a phone number or a mailbox. The addresses of an email
+/// are known only if they are written plainly.
+pub(super) fn may_have_recipient(integration: &Integration, recipient: &str) -> bool {
+    let Kind::Email(email) = &integration.kind else {
+        return numbers(integration).any(|number| number == recipient);
+    };
+    let is_plain = email.to.is_ascii() && !email.to.contains(['{', '"', '(']);
+    !is_plain || email.to.to_ascii_lowercase().contains(&recipient.to_ascii_lowercase())
 }
 
 /// Returns the hash that stands for an account, an origin or a notice in shared records.
@@ -70,6 +86,11 @@ fn numbers(integration: &Integration) -> impl Iterator<Item = &String> {
     follower.flat_map(|follower| follower.called_numbers().iter().chain(follower.texted_numbers()))
 }
 
+fn may_have_sent(integration: &Integration, number: &str, id: &str) -> bool {
+    numbers(integration).any(|own| own == number)
+        && integration.kind.follower().is_some_and(|follower| follower.may_have_issued(id))
+}
+
 fn current_index(config: &Config, message: &Message) -> u32 {
     sender_of(config, message).map_or(message.key.index, |sender| sender.index)
 }
@@ -80,7 +101,13 @@ fn compare(integration: &Integration, message: &Message) -> Option<Match> {
     let has_number = has_number(integration, message);
     let has_origin = has_origin(integration, message);
     let has_position = integration.index == message.key.index;
-    let count = u8::from(has_number) + u8::from(has_origin) + u8::from(has_position);
-    let is_possible = if is_phone { count > 0 } else { has_origin };
-    is_possible.then_some(Match { count, has_number, has_origin, has_position })
+    let has_all_numbers = has_number
+        && message.copies.iter().all(|copy| may_have_sent(integration, &copy.to, &copy.id));
+    // A phone integration without any of the numbers is the sender only if they were edited in
+    // place. Otherwise the missed call of a removed integration would ring somebody else.
+    let is_possible =
+        if is_phone { has_number || (has_origin && has_position) } else { has_origin };
+    let criteria = [has_all_numbers, has_number, has_origin, has_position];
+    let count = criteria.into_iter().map(u8::from).sum();
+    is_possible.then_some(Match { count, has_all_numbers, has_number, has_origin, has_position })
 }

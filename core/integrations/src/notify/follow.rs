@@ -153,6 +153,11 @@ pub trait Follow {
     /// Returns the settings that select the rate limit of polls.
     fn account(&self) -> Vec<&str>;
 
+    /// Returns whether the ID of a reference can be that of one of its messages.
+    fn may_have_issued(&self, _id: &str) -> bool {
+        true
+    }
+
     /// Returns the phone numbers that it calls.
     fn called_numbers(&self) -> &[String] {
         &[]

@@ -108,7 +108,7 @@ macro_rules! kinds {
             /// That holds for the services that Alertmanager lacks.
             #[doc(hidden)]
             pub const fn notifies_every_firing(&self) -> bool {
-                matches!(self.position(), $( $new_position )|*)
+                $( self.position() == $new_position )||*
             }
 
             fn settings(&self) -> Settings<'_> {

@@ -15,7 +15,7 @@ use crate::{
         hashes::{has, sorted, union},
         notified::{SAME_WITHIN, next},
     },
-    notify::Integration,
+    notify::{Integration, Kind},
     time::Timestamp,
 };
 
@@ -64,12 +64,15 @@ impl<'a> Changes<'a> {
         const SAME_SETTINGS: Relation = |a, b| a.kind == b.kind && a.http == b.http;
         const SAME_POSITION: Relation = |a, b| (a.name, a.index) == (b.name, b.index);
         const UNCHANGED: Relation = |a, b| SAME_POSITION(a, b) && SAME_SETTINGS(a, b);
+        const EDITED_IN_PLACE: Relation = |a, b| SAME_POSITION(a, b) && has_same_recipients(a, b);
         let position =
             |integration: &Integration, index| Position { receiver, kind: integration.name, index };
         let mut old = old.to_vec();
         let mut new = new.to_vec();
         // Each pass pairs up old and new integrations, and leaves the rest to a weaker relation.
-        for matches in [UNCHANGED, SAME_SETTINGS, SAME_POSITION] {
+        for matches in
+            [UNCHANGED, SAME_SETTINGS, EDITED_IN_PLACE, has_same_recipients, SAME_POSITION]
+        {
             new.retain(|integration| {
                 let Some(found) = old.iter().position(|old| matches(old, integration)) else {
                     return true;
@@ -188,6 +191,18 @@ impl NotificationLog {
             self.put(now, &key, entry, Change::Shared);
         }
     }
+}
+
+/// Returns whether two integrations mail, call or text the same recipients.
+fn has_same_recipients(one: &Integration, other: &Integration) -> bool {
+    if let (Kind::Email(one), Kind::Email(other)) = (&one.kind, &other.kind) {
+        return one.to == other.to;
+    }
+    let Some((one, other)) = one.kind.follower().zip(other.kind.follower()) else { return false };
+    let is_phone = !one.called_numbers().is_empty() || !one.texted_numbers().is_empty();
+    is_phone
+        && one.called_numbers() == other.called_numbers()
+        && one.texted_numbers() == other.texted_numbers()
 }
 
 /// Moves the time of an entry up to `at`. Its alerts keep theirs: a later one would overrule their

@@ -5,6 +5,7 @@
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     vec::Vec,
 };
 
@@ -16,17 +17,22 @@ use crate::{
     alert,
     config::Config,
     digest_key::is_digest,
-    engine::state::StateRef,
+    engine::{sender::may_have_recipient, state::StateRef},
     id::AlertId,
     nflog::{
         Key, Notified,
         hashes::{has, sorted, union},
         notified::SAME_WITHIN,
     },
+    notify::Integration,
     on_call::Overrides,
     route::Route,
     time::Timestamp,
 };
+
+const NOT_ROUTED: &str = "it is now routed to no integration";
+const INTEGRATION_IS_GONE: &str = "its integration was removed";
+const RECIPIENT_IS_GONE: &str = "the recipient that lacks it is no longer notified";
 
 /// The result of moving pending alerts to their current keys.
 #[derive(Default)]
@@ -58,7 +64,8 @@ struct Moves {
     deferred: BTreeMap<(Key, Key), Vec<u64>>,
     /// The alerts that single recipients no longer lack under an old key.
     left: BTreeMap<Key, Vec<u64>>,
-    abandoned: BTreeMap<Key, Vec<AlertId>>,
+    /// By their old key and the reason.
+    abandoned: BTreeMap<(Key, &'static str), Vec<AlertId>>,
     carried: Vec<AlertId>,
 }
 
@@ -88,19 +95,16 @@ impl NotificationLog {
         for (id, entry) in state.alerts.iter() {
             for old in sources.get(&entry.nflog_hash).into_iter().flatten() {
                 let destination = self.destination(state, overrides, entry, old, exists(old));
-                self.plan_move(&mut moves, state, id, old, destination);
+                self.plan_move(&mut moves, state, id, old, exists(old), destination);
             }
         }
         self.move_common(state.now.wall, &sources, &mut moves);
         self.move_deferred(state.now.wall, &moves);
 
-        let abandoned = moves.abandoned.into_iter().map(|(key, ids)| {
-            let reason = if exists(&key) {
-                "it is now routed to no integration"
-            } else {
-                "its integration was removed"
-            };
-            Abandoned { alerts: state.copy(&ids), key, reason }
+        let abandoned = (moves.abandoned.into_iter()).map(|((key, reason), ids)| Abandoned {
+            alerts: state.copy(&ids),
+            key,
+            reason,
         });
         MovedPending { still_pending: moves.carried, abandoned: abandoned.collect() }
     }
@@ -186,6 +190,7 @@ impl NotificationLog {
         state: &StateRef<'_>,
         id: AlertId,
         old: &Key,
+        exists: bool,
         destination: Destination,
     ) {
         let hash = state.alert(id).nflog_hash;
@@ -201,28 +206,39 @@ impl NotificationLog {
         let keys = match destination {
             Destination::Keys(keys) if is_common || is_deferred_moving => keys,
             Destination::Nowhere if backlog.has_page(hash) => {
-                return moves.abandoned.entry(old.clone()).or_default().push(id);
+                let reason = if exists { NOT_ROUTED } else { INTEGRATION_IS_GONE };
+                return moves.abandoned.entry((old.clone(), reason)).or_default().push(id);
             }
             Destination::Keys(_) | Destination::Delivered | Destination::Nowhere => return,
         };
-        moves.carried.push(id);
         let since = self.pending(old).map_or(state.now.wall, |pending| pending.since);
+        let mut is_carried = false;
         for key in keys {
-            if !is_same_integration(&key, old) {
-                // Another integration has other recipients, none of whom has got the page.
-                if backlog.has_page(hash) {
-                    moves.pages.entry(key).or_default().push(hash);
-                }
-                continue;
-            }
+            let is_same = is_same_integration(&key, old);
             if is_common {
+                moves.pages.entry(key.clone()).or_default().push(hash);
+                is_carried = true;
+            }
+            if is_common && is_same {
                 let earliest = moves.pending_since.entry(key.clone()).or_insert(since);
                 *earliest = since.min(*earliest);
-                moves.pages.entry(key.clone()).or_default().push(hash);
             }
-            if is_deferred_moving {
+            // The others have got the alert, so it follows only the recipient that lacks it: to a
+            // renamed receiver, but not to other people.
+            let has_recipient = |integration: &Arc<Integration>| {
+                let mut behind = backlog.deferred.iter().filter(|deferred| deferred.lacks(hash));
+                behind.any(|deferred| may_have_recipient(integration, &deferred.recipient))
+            };
+            let takes_over = is_same || state.config.integration(&key).is_some_and(has_recipient);
+            if is_deferred_moving && takes_over {
                 moves.deferred.entry((old.clone(), key)).or_default().push(hash);
+                is_carried = true;
             }
+        }
+        if is_carried {
+            moves.carried.push(id);
+        } else if backlog.has_page(hash) && state.alert(id).alert.is_resolved(state.now.wall) {
+            moves.abandoned.entry((old.clone(), RECIPIENT_IS_GONE)).or_default().push(id);
         }
     }
 

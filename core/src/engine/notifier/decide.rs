@@ -7,7 +7,7 @@ use core::time::Duration;
 use super::{
     Decided, Notifier,
     facts::{
-        audience::{Audience, IntegrationData},
+        audience::{self, Audience, IntegrationData},
         due,
         open::Admission,
         peer_log::PeerLog,
@@ -33,8 +33,8 @@ use crate::{
     },
     group::KeepResolved,
     id::{DeliveryId, GroupId},
-    nflog::{Decision, Reason, SkipReason, hashes::has},
-    notify::NotificationAlert,
+    nflog::{Decision, Reason, SkipReason, hashes::has, notified::Deferred},
+    notify::{Integration, NotificationAlert},
 };
 
 // The decision.
@@ -302,6 +302,14 @@ impl Notifier {
         if may_be_obsolete && let Some(group) = group {
             withdraw::delivered_to_predecessor(cx, group, plan);
         }
+        // Without `send_resolved`, Alertmanager takes a second outage for delivered until the whole
+        // group has ended. The integrations that it lacks do not copy that. Steps have their own
+        // rule for new firings.
+        let Integration { send_resolved, kind, .. } = &*plan.integration;
+        let is_first_receiver = group.is_some() && !duties.is_step_receiver;
+        if !send_resolved && kind.notifies_every_firing() && is_first_receiver {
+            cx.log.reopen_new_firings(now.wall, plan, cx.state.downtime.period());
+        }
 
         let key = &plan.log_key;
         let pending = cx.log.pending_alerts(key);
@@ -437,7 +445,10 @@ impl Notifier {
         };
         let selection = Selection::new(cx, plan, entry, draft, has_news);
         let backlog = Backlog { common: &draft.pending, deferred: &entry.notes().deferred };
-        let is_due = |number: &&_| has_news || !self.phones.awaits_other_numbers(cx, plan, number);
+        let is_due = |deferred: &&Deferred| {
+            !audience::is_left_to_peers(cx, plan, &deferred.recipient)
+                && (has_news || !self.phones.awaits_other_numbers(cx, plan, deferred))
+        };
         let attempts = selection.attempts(plan, backlog.deferred.iter().filter(is_due));
         let attempts = self.phones.without_missed(id, attempts, backlog);
         let audience = selection.choose(plan, attempts, open.failures)?;

@@ -128,11 +128,6 @@ impl Notifier {
         // The resolved alerts leave the group, although the entry still has them as firing.
         if !plan.integration.send_resolved && !plan.hashes.resolved.is_empty() {
             cx.log.note_departed(plan);
-            // Alertmanager takes their next firings for delivered until the whole group has ended.
-            // The integrations that it lacks need not copy that.
-            if open.group.is_some() && plan.integration.kind.notifies_every_firing() {
-                cx.log.reopen_departed(cx.state.now.wall, [plan.log_key.clone()].into_iter());
-            }
         }
         open.flush_again
     }

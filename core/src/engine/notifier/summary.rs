@@ -13,6 +13,7 @@ use super::{
     facts::{
         audience::{Audience, IntegrationData},
         limit_marks::{self, GATHER_TIME},
+        messages::called_numbers,
         open::Admission,
         report::Report,
         urgency::{Priority, Urgency},
@@ -22,7 +23,7 @@ use super::{
 };
 use crate::{
     config::Limit,
-    delivery::{Basis, End, Failure, FailureScope, Finished, Plan, RETRY_WAIT_MAX},
+    delivery::{Basis, End, Failure, Finished, Plan, RETRY_WAIT_MAX, Role},
     digest_key::is_digest,
     engine::{context::Context, notification_log::integration_data},
     id::DeliveryId,
@@ -69,11 +70,40 @@ impl Notifier {
 
     /// Holds a call while its phone is busy, or another call goes first.
     fn phone_gate(&mut self, cx: &Context<'_>, caller: Caller<'_>) -> Gate {
+        if !self.is_stopping && self.is_behind_rate_limited_call(cx, caller) {
+            let now = cx.state.now.instant;
+            // The throttle admits the next notification instead.
+            self.throttles.remove(now, caller.id);
+            return Err(Wait::Call.until(now + phones::RECHECK));
+        }
         let dial = self.phones.ask(cx, &self.deliveries, caller, self.lead(cx), self.is_stopping);
         if dial.has_become_free {
             self.submit_unanswered(cx, &caller.plan.log_key);
         }
         dial.waits_until.map_or(Ok(()), |until| Err(Wait::Call.until(until)))
+    }
+
+    /// Returns whether a caller's rate limit holds a more severe call to one of its numbers. That
+    /// call is not in the phone's line, and would find the phone busy once it is admitted.
+    fn is_behind_rate_limited_call(&self, cx: &Context<'_>, caller: Caller<'_>) -> bool {
+        let numbers = called_numbers(&caller.plan.integration);
+        if numbers.is_empty() {
+            return false;
+        }
+        let goes_first = |id: DeliveryId| {
+            let Some(plan) = self.deliveries.plan(id) else { return false };
+            let priority = if self.deliveries.role(id) == Some(Role::Summary) {
+                self.summaries.priority(id)
+            } else {
+                let open = &self.open[id];
+                Priority::new(Urgency::of(plan, open.since), open.audience.as_deref())
+            };
+            !priority.is_follow_up
+                && priority.urgency.severity < caller.priority.urgency.severity
+                && called_numbers(&plan.integration).iter().any(|number| numbers.contains(number))
+                && self.target(cx, plan).shares_rate_limit(&self.target(cx, caller.plan))
+        };
+        self.throttles.rate_limited().chain(self.summaries.rate_limited()).any(goes_first)
     }
 
     /// Submits an integration's unanswered pages again, for its next call.
@@ -148,15 +178,11 @@ impl Notifier {
         let deliveries = &mut self.deliveries;
         let summary =
             self.summaries.find_or_open(deliveries, now.instant, due, scope, plan, urgency);
-        let is_most_severe = urgency.severity < self.summaries.priority(summary).urgency.severity;
         if self.summaries.join(summary, Member { id, reason }, urgency) {
-            return Ok(Verdict::Join(reason, summary));
+            Ok(Verdict::Join(reason, summary))
+        } else {
+            Err(Wait::Limit.until_woken())
         }
-        if is_most_severe && self.throttles.is_queued(summary) {
-            // The summary takes its new rank in the queue.
-            self.deliveries.decide_now(summary);
-        }
-        Err(Wait::Limit.until_woken())
     }
 
     fn left_to_peers(
@@ -238,16 +264,11 @@ impl Notifier {
     }
 
     fn summary_gates(&mut self, cx: &Context<'_>, caller: Caller<'_>) -> Gate {
-        let Caller { id, plan, priority } = caller;
+        let Caller { id, plan, .. } = caller;
         self.throttles.leave_queue(id);
         self.pacing_gate(cx, id, plan)?;
-        // A summary stands for many notifications, so it ranks with the critical ones. A call does
-        // not: it would keep the phone from a more severe one.
-        let urgency = if cx.state.config.queues_calls(&plan.log_key) {
-            priority.urgency
-        } else {
-            Urgency { severity: Severity::Critical, since: plan.since }
-        };
+        // It stands for many notifications, so it ranks with the critical ones.
+        let urgency = Urgency { severity: Severity::Critical, since: plan.since };
         self.throttles.hold(cx.state.now.instant, id, &self.target(cx, plan), urgency, None)?;
         self.phone_gate(cx, caller)?;
         if self.is_stopping { Ok(()) } else { self.acquire_lease(cx, id, plan, false) }
@@ -289,22 +310,18 @@ impl Notifier {
     ) {
         let now = cx.state.now.instant;
         let plan = self.deliveries.plan(id).expect("a delivery with a role has a plan");
-        let is_call = cx.state.config.queues_calls(&plan.log_key);
         self.throttles.on_failure(now, id, &self.target(cx, plan), &failure);
         if let Some((_, data)) = failure.partial {
             // The members record the deferred recipients, who get a summary of their own.
             let end = End::Delivered(Reason::FirstNotification);
             return self.deliveries.conclude(now, id, end, Some(data), false);
         }
-        self.summaries.on_failed_attempt(id, now);
+        self.summaries.on_failed_attempt(id, now, failure.scope);
         for member in self.summaries.attached(id, &self.deliveries) {
             self.open[member].count_failure();
         }
         if self.is_stopping {
             self.deliveries.cancel(now, id);
-        } else if is_call && failure.scope == FailureScope::RateLimit {
-            // It waits in the throttle's queue. During a backoff, a less severe call could pass it.
-            self.deliveries.decide_now(id);
         }
     }
 

@@ -112,6 +112,53 @@ fn a_second_outage_in_a_firing_group_rings_the_phone_but_not_a_webhook() {
 }
 
 #[test]
+fn a_second_outage_rings_after_a_restart_that_has_forgotten_the_first() {
+    let mut test = Test::new(1, &calling("group_interval: 1m", ""), &["--alerts.gc-interval=1m"]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.post_at(0.0, "A/b", 0.0, DAY);
+    test.post_at(100.0, "A/b", 0.0, 100.0);
+    test.stop_at(1000.0, 0);
+    test.start_at(1010.0, 0);
+    test.post_at(1300.0, "A/a", 0.0, DAY);
+    test.post_at(1300.0, "A/b", 1300.0, DAY);
+    test.until(HOUR);
+    assert_eq!(test.alerts("pager"), ["+A/a +A/b"; 2]);
+}
+
+#[test]
+fn an_alert_that_returns_with_its_old_start_rings_no_second_time() {
+    for members in [1, 3] {
+        let mut test = Test::new(members, &calling("group_interval: 1m", ""), &[]);
+        test.post_at(0.0, "A/a", 0.0, DAY);
+        test.post_at(0.0, "A/b", 0.0, DAY);
+        test.post_at(100.0, "A/b", 0.0, 100.0);
+        test.post_at(200.0, "A/b", 0.0, DAY);
+        test.until(HOUR);
+        assert_eq!(test.alerts("pager"), ["+A/a +A/b"], "{members}");
+    }
+}
+
+#[test]
+fn a_number_that_stays_rate_limited_does_not_hold_the_summary_of_another() {
+    let other = phone_settings(Medium::Call, &[1], false).replace("A1", "A0");
+    let route = "routes: [{matchers: [severity=critical], receiver: urgent}]";
+    let text = calling(route, &format!("- name: urgent\n{other}"))
+        .replace("notifications: 5", "notifications: 1");
+    let mut test = Test::new(1, &text, &[]);
+    let receivers = test.fleet.world.receivers_mut();
+    receivers.set_behaviour_for_body("pager", "Outage0", responds(429, None, 0.0));
+    test.post_groups(0, "First", 1, "warning");
+    test.until(60.0);
+    test.post_groups(0, "Outage", 1, "critical");
+    test.until(70.0);
+    test.post_groups(0, "Slow", 2, "warning");
+    test.until(200.0);
+    let calls = test.delivered("pager");
+    let has_called = |name: &str| calls.iter().any(|call| call.1.contains(name));
+    assert!(has_called("Slow1") && !has_called("Outage0"), "{calls:?}");
+}
+
+#[test]
 fn after_a_rate_limit_the_first_call_names_the_most_severe_alert() {
     for limit in ["notifications: 5", "notifications: 1"] {
         for critical_at in [0.0, 4.0, 10.0, 25.0] {

@@ -377,6 +377,18 @@ fn a_missed_call_follows_its_integration_through_a_reload_while_it_rings() {
 }
 
 #[test]
+fn a_missed_call_of_a_removed_integration_rings_nobody_else() {
+    let row = Row { numbers: &[Number::RingsOut, Number::Answers], ..ASLEEP };
+    let mut schedule = Schedule { end: START + 300.0, ..row.schedule() };
+    let shared = phone_settings(Medium::Call, &[0, 1], false);
+    let only_second = phone_settings(Medium::Call, &[1], false).replace("A1", "A0");
+    schedule.reloads = vec![(START + 60.0, edited(&schedule, &shared, &only_second))];
+    schedule.config = one_integration_each(&schedule, [1, 0], ["A0", "A0"]);
+    let night = Night::play(row, &schedule);
+    assert_eq!([night.pages(0, 0).len(), night.pages(1, 0).len()], [1, 1]);
+}
+
+#[test]
 fn a_call_whose_receipt_a_new_account_cannot_read_is_placed_again() {
     for (account, calls) in [("A0", 1), ("A7", 2)] {
         let mut schedule = Schedule { end: START + 300.0, ..ASLEEP.schedule() };

@@ -91,13 +91,44 @@ fn the_page_of_a_deferred_number_moves_to_its_new_group_and_is_sent_once() {
 }
 
 #[test]
-fn the_page_of_a_deferred_number_goes_to_the_new_receiver_of_its_route() {
+fn the_page_of_a_deferred_number_follows_a_renamed_receiver_and_reaches_nobody_else() {
+    let (mut test, old) = with_deferred_number(1);
+    test.fleet.reload(&old.replace("team", "other")).expect("valid");
+    test.set_number(2, 200);
+    test.until(HOUR);
+    assert_eq!(test.messages(), ["firing resolved"; 3]);
+
     let (mut test, old) = with_deferred_number(1);
     let new = old.replace("receiver: team", "receiver: other")
         + "- name: other\n  webhook_configs: [{url: 'http://other/'}]\n";
     test.fleet.reload(&new).expect("valid");
     test.until(HOUR);
-    assert_eq!(test.alerts("other"), ["+A/a", "-A/a"]);
+    assert_eq!(test.alerts("other"), [""; 0]);
+    let errors = test.fleet.world.errors();
+    assert!(errors.iter().any(|error| error.contains("no longer notified")), "{errors:?}");
+}
+
+#[test]
+fn the_page_of_a_deferred_number_survives_a_swap_that_the_members_reload_in_any_order() {
+    const OTHER: &str =
+        "{api_url: 'http://first', account_sid: b, auth_token: t, from: f, to: ['+15555550109']}";
+    for (members, order, sender) in [(1, &[0][..], "g"), (2, &[0, 1], "f"), (2, &[1, 0], "f")] {
+        let (mut test, one) = with_deferred_number(members);
+        test.fleet.reload(&one.replace("}}'}]", &format!("}}}}'}}, {OTHER}]"))).expect("valid");
+        let swapped = one
+            .replace("from: f", &format!("from: {sender}"))
+            .replace("twilio_configs: [", &format!("twilio_configs: [{OTHER}, "));
+        for member in order {
+            test.fleet.run(100.0);
+            let host = test.fleet.host(*member);
+            test.fleet.world.write_config(host, &swapped);
+            let response = test.fleet.world.request(host, "POST", "/-/reload", b"");
+            assert_eq!(response.expect("it runs").status, 200);
+        }
+        test.set_number(2, 200);
+        test.until(HOUR);
+        assert_eq!(test.messages(), ["firing resolved"; 3], "{order:?}");
+    }
 }
 
 #[test]

@@ -41,6 +41,12 @@ impl Follow for TwilioConfig {
         [&*self.api_url.0, &self.account_sid].into()
     }
 
+    fn may_have_issued(&self, id: &str) -> bool {
+        // The first two letters of a SID name its resource. A gateway may have other IDs.
+        let foreign: &[&str] = if self.mode == "call" { &["SM", "MM"] } else { &["CA"] };
+        !foreign.iter().any(|prefix| id.starts_with(prefix))
+    }
+
     fn called_numbers(&self) -> &[String] {
         if self.mode == "call" { &self.to } else { &[] }
     }

@@ -19,7 +19,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-pub(crate) use self::line::{Caller, Dial};
+pub(crate) use self::line::{Caller, Dial, RECHECK};
 use self::{line::Line, missed::MissedPages, redials::Redials};
 use crate::{
     cow::Sorted,
@@ -32,7 +32,7 @@ use crate::{
             messages::{called_numbers, current_keys, is_acknowledged, is_still_firing},
             missed::{ReceiptChange, repeated_pages},
         },
-        sender::{current_key, is_sent_by},
+        sender::{current_key, has_number, is_sent_by},
     },
     id::DeliveryId,
     label::Severity,
@@ -114,7 +114,10 @@ impl Phones {
         lead: Duration,
     ) -> Option<Instant> {
         self.line.on_ended(cx.state.now.instant, called_numbers(integration));
-        if !cx.state.config.queues_calls(key) || change.old.is_follow_up {
+        // A call that somebody else has answered must not end this integration's redial.
+        let is_answered_elsewhere = !has_number(integration, change.old)
+            && change.new.is_none_or(|call| !call.has_reached_nobody());
+        if !cx.state.config.queues_calls(key) || change.old.is_follow_up || is_answered_elsewhere {
             return None;
         }
         self.redials.on_receipts(cx, key, change.id, change.new, lead);

@@ -15,7 +15,7 @@ use core::{mem::take, time::Duration};
 
 use self::content::{Merged, Part};
 use crate::{
-    delivery::{Deliveries, End, Finished, Plan, RETRY_WAIT_MAX, Role},
+    delivery::{Deliveries, End, FailureScope, Finished, Plan, RETRY_WAIT_MAX, Role},
     digest_key::SUMMARY_KEY,
     engine::{
         context::Context,
@@ -65,6 +65,8 @@ struct Summary {
     attached: Vec<Member>,
     /// Whether the members are being decided for an attempt.
     is_collecting: bool,
+    /// Whether its last attempt was rate limited.
+    is_rate_limited: bool,
 }
 
 /// The delivery of a group in a summary.
@@ -131,6 +133,11 @@ impl Summaries {
         (!summary.waiting.is_empty()).then_some(summary.urgency.severity)
     }
 
+    /// Returns the summaries that wait to retry an attempt which was rate limited.
+    pub(crate) fn rate_limited(&self) -> impl Iterator<Item = DeliveryId> {
+        self.open.iter().filter(|(_, summary)| summary.is_rate_limited).map(|(id, _)| *id)
+    }
+
     pub(crate) fn priority(&self, id: DeliveryId) -> Priority {
         let summary = &self.open[&id];
         Priority::new(summary.urgency, summary.scope.audience.as_ref())
@@ -186,6 +193,7 @@ impl Summaries {
             waiting: BTreeSet::new(),
             attached: Vec::new(),
             is_collecting: false,
+            is_rate_limited: false,
         };
         self.open.insert(id, summary);
         id
@@ -251,7 +259,8 @@ impl Summaries {
     }
 
     /// Notes an attempt that has reached nobody and will be retried.
-    pub(crate) fn on_failed_attempt(&mut self, id: DeliveryId, now: Instant) {
+    pub(crate) fn on_failed_attempt(&mut self, id: DeliveryId, now: Instant, scope: FailureScope) {
+        self.get_mut(id).is_rate_limited = scope == FailureScope::RateLimit;
         self.quiet_until.insert(self.open[&id].scope.clone(), now + RETRY_WAIT_MAX);
     }
 

@@ -52,6 +52,10 @@ impl Target {
         let group_key = job.notification.group_key.clone();
         Self { endpoint: job.endpoint(now), rate_limit: job.rate_limit_scope(now), group_key }
     }
+
+    pub(crate) const fn shares_rate_limit(&self, other: &Self) -> bool {
+        self.rate_limit == other.rate_limit
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -142,8 +146,10 @@ impl Throttles {
         true
     }
 
-    pub(crate) fn is_queued(&self, id: DeliveryId) -> bool {
-        self.queued.contains_key(&id)
+    /// Returns the deliveries that wait for the end of a rate limit.
+    pub(crate) fn rate_limited(&self) -> impl Iterator<Item = DeliveryId> {
+        let queued = self.queued.iter();
+        queued.filter(|(_, (scope, _))| matches!(scope, Scope::RateLimit(_))).map(|(id, _)| *id)
     }
 
     pub(crate) fn leave_queue(&mut self, id: DeliveryId) {

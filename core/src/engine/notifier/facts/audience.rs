@@ -4,7 +4,11 @@ use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
 use campana_integrations::nflog::{DEFERRED, SKIPPED};
 
-use crate::nflog::Value;
+use crate::{
+    delivery::Plan,
+    engine::{context::Context, sender::may_have_recipient},
+    nflog::Value,
+};
 
 /// The data that an integration gets from the last log entry, and returns for the next one.
 pub(crate) type IntegrationData = BTreeMap<String, Value>;
@@ -44,4 +48,12 @@ pub(crate) fn take_failed(data: &mut IntegrationData) -> Vec<String> {
         Some(Value::Str(lines)) => lines.lines().map(String::from).collect(),
         _ => Vec::new(),
     }
+}
+
+/// Returns whether a deferred recipient of a plan's log entry is not one of its integration.
+///
+/// Members reload at different times. Until all have, a peer may have another integration at this
+/// position, and its recipient must not count as notified because it is missing here.
+pub(crate) fn is_left_to_peers(cx: &Context<'_>, plan: &Plan, recipient: &str) -> bool {
+    cx.has_peers() && !may_have_recipient(&plan.integration, recipient)
 }

@@ -100,6 +100,9 @@ fn deferred_after(
     }
 
     for Deferred { recipient, pending, outdated } in &mut all {
+        if audience::is_left_to_peers(cx, plan, recipient) {
+            continue;
+        }
         let (is_addressed, revived) = match audience {
             Audience::AllBut(skipped) => (!skipped.contains(recipient), &[][..]),
             Audience::FollowUp { recipients, revived } => {

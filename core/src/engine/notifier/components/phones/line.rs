@@ -10,6 +10,8 @@
 //!    before this one;
 //! 4. behind a call with a lower [`Rank`];
 //! 5. for the next flush, if it is a retry that the deadline could cut off.
+//!
+//! Before it asks, a call gives way to a more severe one that a rate limit holds; see `phone_gate`.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc};
 use core::{cmp::Reverse, time::Duration};
@@ -34,7 +36,7 @@ use crate::{
 };
 
 /// How long a call waits for the others of its burst, and how often it checks again.
-const RECHECK: Duration = Duration::from_secs(1);
+pub(crate) const RECHECK: Duration = Duration::from_secs(1);
 
 /// How long a call counts as running after it was placed, or a poll found it in progress.
 const EVIDENCE_LIFE: Duration = Duration::from_secs(90);
