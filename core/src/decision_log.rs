@@ -4,6 +4,7 @@ use alloc::{collections::VecDeque, string::String, sync::Arc, vec::Vec};
 use core::fmt;
 
 use crate::{
+    cluster::MissingPeer,
     cow::Sorted,
     nflog::{Key, Pending, SkipReason},
     on_call::{HeartbeatStatus, OnCallStore},
@@ -166,6 +167,7 @@ pub(crate) struct Outlook {
     pub(crate) external_url: Arc<str>,
     pub(crate) records: OnCallStore,
     pub(crate) heartbeats: Arc<Vec<HeartbeatStatus>>,
+    pub(crate) missing_peers: Vec<MissingPeer>,
 }
 
 impl DecisionLog {

@@ -211,11 +211,11 @@ impl Engine {
         {
             self.report(now, &Observation::Noted(&pause));
         }
-        if let Some(cluster) = self.replication.cluster_mut()
-            && cluster.detect_pause(now.instant)
-            && cluster.member_count() > 1
-        {
-            self.notifier.catch_up(self.now.instant, now.instant);
+        if let Some(cluster) = self.replication.cluster_mut() {
+            cluster.read_clock(now);
+            if cluster.detect_pause(now.instant) && cluster.member_count() > 1 {
+                self.notifier.catch_up(self.now.instant, now.instant);
+            }
         }
         let last_input_at = core::mem::replace(&mut self.now, now).wall;
         if let Some(wake_up) = self.state.wake_up(now.wall)
@@ -301,6 +301,11 @@ impl Engine {
         decision_log.outlook.flushes_on_unmute = self.settings.dispatch_flush_on_unmute;
         decision_log.outlook.is_recording =
             self.observers.history().is_some_and(History::is_recording);
+        let mut metrics = self.observers.metrics_for_readers();
+        if let Some(cluster) = self.replication.cluster() {
+            decision_log.outlook.missing_peers = cluster.missing_peers();
+            metrics.gossip.set_clock_offsets(cluster.clock_offsets());
+        }
         Arc::new(View {
             config: self.state.config().clone(),
             alerts: self.state.alerts().snapshot(),
@@ -308,7 +313,7 @@ impl Engine {
             groups: self.state.groups().snapshot(),
             silences: self.state.silences().table(),
             inhibitor: self.state.inhibitor().index(),
-            metrics: self.observers.metrics_for_readers(),
+            metrics,
             cluster: self.replication.cluster().map(ClusterView::new).map(Arc::new),
             nflog: self.nflog().clone(),
             trail: decision_log,

@@ -335,6 +335,11 @@ impl Gossip {
 }
 
 fn handshake_failed(e: io::Error) -> io::Error {
+    // On a lossy network, a peer gives up on a handshake when its probe times out. Peers that have
+    // no cipher suite in common send an alert instead.
+    if matches!(e.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) {
+        return io::Error::other("the peer closed the connection during the TLS handshake");
+    }
     io::Error::other(send_error::handshake(&e))
 }
 

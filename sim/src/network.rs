@@ -65,6 +65,8 @@ pub struct Network {
     pub link: Link,
     /// Whether DNS lookups of hosts fail.
     pub names_fail: bool,
+    /// Whether a firewall drops the streams between all hosts, and passes their packets.
+    pub drops_streams: bool,
     faults: BTreeMap<FaultId, Fault>,
     count: u64,
     rng: SimRng,
@@ -76,6 +78,7 @@ impl Network {
             delay: Duration::ZERO,
             link: Link::default(),
             names_fail: false,
+            drops_streams: false,
             faults: BTreeMap::new(),
             count: 0,
             rng: SimRng::new(seed, 1),
@@ -147,8 +150,8 @@ impl Network {
         Some(span)
     }
 
-    /// Returns whether a fault currently blocks this direction.
+    /// Returns whether a stream is currently blocked in this direction.
     pub(crate) fn is_blocked(&self, from: HostId, to: HostId) -> bool {
-        self.fault(from, to).is_some()
+        self.drops_streams || self.fault(from, to).is_some()
     }
 }

@@ -18,7 +18,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::{
-    drivers::{EXACT, Launcher, Program, launcher::with_defaults},
+    drivers::{EXACT, Launcher, Program, built_program, launcher::with_defaults},
+    host::flags_for_all_metrics,
     sink::Sink,
 };
 
@@ -224,6 +225,44 @@ pub fn free_address() -> SocketAddr {
     });
     let port = ports.find(|port| !used.contains(port)).expect("a free port");
     SocketAddr::from((Ipv4Addr::LOCALHOST, port))
+}
+
+/// A server with the settings and the peer that add metrics.
+#[derive(Debug)]
+pub struct AllMetrics {
+    /// The process.
+    pub program: Program,
+    peer: Member,
+    _directory: TempDir,
+}
+
+impl AllMetrics {
+    /// Starts the server and its peer.
+    ///
+    /// # Panics
+    /// If one of them does not start.
+    pub fn start() -> Self {
+        let executable = built_program("campana");
+        let directory = crate::tempdir();
+        let peer = Member::start(&executable, "peer", &[], &[]);
+        let program = Launcher::new(&executable, &directory)
+            .gossip()
+            .flags(flags_for_all_metrics(directory.path()))
+            .flags([format!("--cluster.peer={}", peer.gossip)])
+            .start();
+        Self { program, peer, _directory: directory }
+    }
+
+    /// Returns the metrics, once they have the peer.
+    ///
+    /// # Panics
+    /// If the server does not respond, or does not reach its peer.
+    pub fn page(&self) -> String {
+        let scrape = || self.program.request("GET", "/metrics", b"").expect("a response").text();
+        let has_peer = || scrape().contains(r#"_seconds{peer="peer"}"#);
+        wait("the peer", &[&self.peer], GOSSIP_TIMEOUT, has_peer);
+        scrape()
+    }
 }
 
 /// Returns the local ports of all TCP and UDP sockets, as the kernel lists them.

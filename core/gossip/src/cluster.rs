@@ -21,7 +21,8 @@
 //! * Messages are handled in the order they arrive, not newest first.
 //! * A record replaces the queued one of the same name, and the records of one tick share one
 //!   message. Records that packets cannot carry soon go to every member on a stream, with retries
-//!   until they arrive (see `Cluster::broadcast`). Only records that were new are relayed.
+//!   until they arrive (see `Cluster::broadcast`), and in packets too if that stalls.
+//! * Only records that were new are relayed.
 //! * A suspicion of a higher incarnation starts a new suspicion, since the member refuted the old
 //!   one.
 //! * A member that returns at a new address is accepted once its old address fails a probe, and
@@ -35,7 +36,7 @@ pub const GOSSIP_INBOUND_SYNCS_MAX: usize = 128;
 // `Cluster` owns the components and routes inputs and timers to them. A component borrows only
 // those of earlier lines, and reports to the others through return values:
 //
-// 1. `local`: settings, member table, timers, RNG, effects and counters
+// 1. `local`: settings, member table, timers, clock, RNG, effects and counters
 // 2. `streams`, with `tls`
 // 3. `gossip`, `dial`, `transfer`
 // 4. `ping`, `rejoin`
@@ -46,6 +47,7 @@ pub const GOSSIP_INBOUND_SYNCS_MAX: usize = 128;
 mod address;
 mod advertise;
 pub(crate) mod bulk;
+mod clock;
 mod continuity;
 pub(crate) mod dial;
 pub(crate) mod digest;
@@ -108,6 +110,8 @@ use self::{
 };
 pub use self::{
     advertise::{Advertised, advertised, local_addresses, own_addresses},
+    clock::ClockOffset,
+    dial::MissingPeer,
     inbound::{Read, Unread},
     state::{Record, RecordInfo, StateChunk, StateRequest},
     types::{
@@ -164,7 +168,7 @@ impl Cluster {
             meta: Vec::new(),
             vsn: VSN,
         };
-        let mut local = Local::new(now.instant, settings, rng, &alive);
+        let mut local = Local::new(now, settings, rng, &alive);
         let mut cluster = Self {
             streams: Streams::new(),
             gossip: Gossip::new(&mut local),
@@ -445,8 +449,51 @@ impl Cluster {
         let until = until.unwrap_or(now + self.local.settings.settle_timeout);
         self.local.continuity = Continuity::new(now);
         self.local.continuity.behind_until = Some(until);
+        self.local.clock.stale_until = now + self.local.settings.tcp_timeout;
         self.local.timers.set(Timer::CatchUp, now);
         true
+    }
+
+    /// Takes the wall clock, which may have been set. Call it before each input.
+    #[doc(hidden)]
+    pub const fn read_clock(&mut self, now: Now) {
+        self.local.clock.read_at = now;
+    }
+
+    /// Returns how far the clocks of the live campana members are ahead of this host's, by name.
+    #[doc(hidden)]
+    pub fn clock_offsets(&self) -> impl Iterator<Item = (Arc<str>, ClockOffset)> {
+        let live = self.local.members.by_name().filter(|(_, member)| member.is_live());
+        live.filter(|(_, member)| !member.is_foreign)
+            .filter_map(|(_, member)| Some((member.name.clone(), member.clock_offset?)))
+    }
+
+    /// Dials the missing peers now, because the network may have come back. Poll afterwards.
+    #[doc(hidden)]
+    pub fn reconnect(&mut self, now: Instant) {
+        self.local.now = now;
+        let is_enabled = !self.local.settings.reconnect_interval.is_zero();
+        if is_enabled && self.local.leaving == Leaving::No {
+            self.dialer.redial_missing(&mut self.local, &mut self.streams, now);
+        }
+        self.finish(now);
+    }
+
+    /// Returns whether a peer is missing, or has just returned and its state is still on the way.
+    #[doc(hidden)]
+    pub fn lacks_peer_state(&self) -> bool {
+        let is_fetching = |exchange: &Exchange| {
+            matches!(exchange.kind, Kind::Sync(SyncReason::Reconnect | SyncReason::Return))
+        };
+        self.dialer.failed() > 0
+            || !self.transfers.has_state()
+            || self.streams.exchanges.values().any(is_fetching)
+    }
+
+    /// Returns when another member has last left or failed.
+    #[doc(hidden)]
+    pub const fn last_loss(&self) -> Option<Instant> {
+        self.local.lost
     }
 
     /// Asks the peers for their state until one has sent it, none is left or the time is up.
@@ -566,6 +613,12 @@ impl Cluster {
     /// Returns the addresses of the [failed peers](Self::failed_peers).
     pub fn failed_addresses(&self) -> Vec<SocketAddr> {
         self.dialer.failed_addresses()
+    }
+
+    /// Returns the [failed peers](Self::failed_peers).
+    #[doc(hidden)]
+    pub fn missing_peers(&self) -> Vec<MissingPeer> {
+        self.dialer.missing_peers().collect()
     }
 
     /// Returns the local health score, 0 (healthy) to 7.

@@ -5,10 +5,13 @@
 //! silences, which [`stream`](super::stream) writes.
 
 use alloc::{
+    format,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
 };
+
+use campana_base::wire::url::escape_query;
 
 use super::{
     Query, Response, access, acknowledgements, forecast, health, heartbeats, maintenance,
@@ -19,6 +22,7 @@ use super::{
 };
 use crate::{
     access::{Actor, UNCHECKED, phone},
+    cluster::MissingPeer,
     label::Matcher,
     metrics::{Counter, scrape},
     persist::LazyFile,
@@ -63,7 +67,9 @@ impl Query {
             QueryKind::Ready { has_body } => {
                 return (ready(view, *has_body).handler(self.handler), None);
             }
-            QueryKind::Status => Response::json(200, status(site, view, actor)),
+            QueryKind::Status => {
+                with_missing_peers(view, Response::json(200, status(site, view, actor)))
+            }
             QueryKind::History(query) => query.respond(&self.history_files(view, now), view, now),
             QueryKind::Health => Response::json(200, health::health(view, now)),
             QueryKind::Schedules(query) => query.respond(view, now),
@@ -224,6 +230,22 @@ fn metrics(
     let response = Response::empty(200)
         .header("Content-Type", "text/plain; version=0.0.4; charset=utf-8; escaping=underscores");
     Response { compressible: true, ..response.body(text) }
+}
+
+/// Names the missing peers in a header, since the fields of the status are Alertmanager's.
+fn with_missing_peers(view: &View, response: Response) -> Response {
+    /// Proxies refuse large headers.
+    const HEADER_BYTES_MAX: usize = 2000;
+    let mut list = String::new();
+    for MissingPeer { address, name, .. } in &view.trail.outlook.missing_peers {
+        let separator = if list.is_empty() { "" } else { ", " };
+        let name = escape_query(name.as_deref().unwrap_or_default()).replace('+', "%20");
+        let item = format!("{separator}{address};name={name}");
+        if list.len() + item.len() <= HEADER_BYTES_MAX {
+            list.push_str(&item);
+        }
+    }
+    if list.is_empty() { response } else { response.header("Campana-Missing-Peers", list) }
 }
 
 fn status(site: &Site, view: &View, actor: Option<&Actor>) -> String {

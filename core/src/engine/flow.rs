@@ -605,6 +605,7 @@ impl Engine {
             Report::ReplyAccepted(reply) => self.report(now, &Observation::ReplyAccepted(&reply)),
             Report::ReplyIgnored(reply) => self.report(now, &Observation::ReplyIgnored(&reply)),
             Report::GossipLease(lease) => self.replication.broadcast_lease(now.instant, &lease),
+            Report::Reconnect => self.with_cluster(now, Cluster::reconnect),
             Report::Tested(id, results) => {
                 self.auditor.on_tested(id, &results);
                 self.report_audit(now);
@@ -1077,6 +1078,9 @@ impl Engine {
         let result = self.state.expire_silence(now.wall, id);
         if result == Ok(true) {
             self.publish_silence(now, id, SilenceChange::Expire);
+        } else if self.replication.has_peers() && self.state.confirm_silence_end(now.wall, id) {
+            self.storage.note_silence(now.instant, self.state.silences(), id);
+            self.broadcast_silence(now, id);
         }
         let result = result.map(|_| Response::SilenceExpired).or(Err(RequestError::NotFound));
         Handled::Journaled(result, "the silence was expired")
@@ -1086,14 +1090,14 @@ impl Engine {
     fn publish_silence(&mut self, now: Now, id: &Id, change: SilenceChange) {
         self.track_silence(id);
         self.storage.note_silence(now.instant, self.state.silences(), id);
-        self.replication.broadcast_silence(
-            now.instant,
-            self.state.silences(),
-            id,
-            self.observers.metrics_mut(),
-        );
+        self.broadcast_silence(now, id);
         self.report(now, &Observation::SilenceChanged(id, change));
         self.auditor.on_silence_changed(&self.state, &id.0, change);
+    }
+
+    fn broadcast_silence(&mut self, now: Now, id: &Id) {
+        let metrics = self.observers.metrics_mut();
+        self.replication.broadcast_silence(now.instant, self.state.silences(), id, metrics);
     }
 
     /// Records when a silence that was written expires.
@@ -1314,11 +1318,16 @@ impl Engine {
         let is_ignored = silence.is_for_some_receivers();
         let is_new = self.state.merge_silence(now.wall, silence);
         if is_new {
+            let is_corrected = self.state.follow_silence_expiry(now.wall, &id);
             if let Some(silence) = self.state.silences().table().get(&id.0) {
                 self.dispatcher.track_peer_silence(now.instant, silence);
             }
             self.storage.note_silence(now.instant, self.state.silences(), &id);
-            self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
+            if is_corrected {
+                self.broadcast_silence(now, &id);
+            } else {
+                self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
+            }
             self.report(now, &Observation::SilenceMerged(&id));
             if is_ignored {
                 self.warn_ignored(&id);

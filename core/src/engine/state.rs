@@ -206,6 +206,14 @@ impl State {
         self.silences.expire(now, &id.0)
     }
 
+    pub(super) fn confirm_silence_end(&mut self, now: Timestamp, id: &silence::Id) -> bool {
+        self.silences.confirm_end(now, &id.0)
+    }
+
+    pub(super) fn follow_silence_expiry(&mut self, now: Timestamp, id: &silence::Id) -> bool {
+        self.silences.follow_expiry(now, &id.0)
+    }
+
     /// Takes a silence that has reached its end out of the index.
     pub(super) fn on_silence_ended(&mut self, now: Timestamp, id: &silence::Id) {
         self.silences.on_ended(now, id);

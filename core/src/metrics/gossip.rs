@@ -3,16 +3,19 @@
 use alloc::{collections::BTreeMap, sync::Arc};
 
 use super::{Histogram, SECONDS};
+use crate::cluster::ClockOffset;
 use crate::instrument::METRIC_LABEL_VALUES_MAX;
 
 /// Bucket bounds for probe round-trip times, in seconds.
 const PINGS: [f64; 7] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5];
 
-/// Gossip latency histograms. A clone copies two pointers until the next change.
+/// Gossip latency histograms and, in a view, the peers' clocks. A clone shares the histograms until
+/// the next change.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Gossip {
     pings: Arc<BTreeMap<Arc<str>, Histogram<7>>>,
     delivered: Arc<BTreeMap<&'static str, Histogram<11>>>,
+    clock_offsets: BTreeMap<Arc<str>, ClockOffset>,
 }
 
 impl Gossip {
@@ -38,6 +41,20 @@ impl Gossip {
     pub fn record_delivered(&mut self, key: &'static str, seconds: f64) {
         let delivered = Arc::make_mut(&mut self.delivered);
         delivered.entry(key).or_insert(Histogram::new(&SECONDS)).observe(seconds);
+    }
+
+    /// Replaces the offsets of the peers' clocks.
+    #[doc(hidden)]
+    pub fn set_clock_offsets(
+        &mut self,
+        offsets: impl IntoIterator<Item = (Arc<str>, ClockOffset)>,
+    ) {
+        self.clock_offsets = offsets.into_iter().take(METRIC_LABEL_VALUES_MAX).collect();
+    }
+
+    /// Returns the offsets of the clocks by peer.
+    pub(crate) const fn clock_offsets(&self) -> &BTreeMap<Arc<str>, ClockOffset> {
+        &self.clock_offsets
     }
 
     /// Returns the round trips by peer.

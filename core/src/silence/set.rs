@@ -14,6 +14,13 @@ use crate::{
     time::Timestamp,
 };
 
+/// How long after its end an expired silence is written. An expiry sets both times to the present.
+const EXPIRY_WRITE_TIME: Duration = Duration::from_secs(1);
+
+/// How far in the future a peer's expiry is left as it is. An edit expires a silence and starts
+/// another at that time, and to end the first one earlier leaves a gap in which its alerts page.
+const EXPIRY_AHEAD_MAX: Duration = Duration::from_secs(30);
+
 /// Limits on the silences that users create; they do not apply to silences from peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Limits {
@@ -218,6 +225,28 @@ impl Silences {
     pub fn expire(&mut self, now: Timestamp, id: &str) -> Result<bool, NotFound> {
         let silence = self.table.get(id).cloned().ok_or(NotFound)?;
         Ok(self.end(now, &silence))
+    }
+
+    /// Marks a silence that has ended by itself as expired by somebody, for the peers whose clocks
+    /// have not reached its end. Returns whether that has changed it.
+    pub(crate) fn confirm_end(&mut self, now: Timestamp, id: &str) -> bool {
+        let ended =
+            self.table.get(id).filter(|own| own.updated_at < own.ends_at && own.ends_at <= now);
+        let Some(mut silence) = ended.map(|own| Silence::clone(own)) else { return false };
+        silence.updated_at = silence.ends_at;
+        self.put(now, silence);
+        true
+    }
+
+    /// Expires a stored silence now if somebody has expired it at a peer whose clock is ahead.
+    /// Returns whether it did. The new version wins everywhere, so that all members agree again.
+    pub(crate) fn follow_expiry(&mut self, now: Timestamp, id: &str) -> bool {
+        let is_expired_ahead = |silence: &&Arc<Silence>| {
+            let write_time = silence.ends_at..silence.ends_at + EXPIRY_WRITE_TIME;
+            write_time.contains(&silence.updated_at) && silence.ends_at > now + EXPIRY_AHEAD_MAX
+        };
+        let silence = self.table.get(id).filter(is_expired_ahead).cloned();
+        silence.is_some_and(|silence| self.end(now, &silence))
     }
 
     /// Stores a peer's version of a silence if it is within the retention and wins over the stored

@@ -26,6 +26,7 @@ use super::{
 };
 use crate::{
     access::phone::mask_config,
+    cluster::MissingPeer,
     id::RouteId,
     label::{
         Labels, Matcher, Op,
@@ -124,12 +125,22 @@ fn members(cx: Context<'_>) -> Markup {
                                 @if peer.name == cluster.name { " " small { "this instance" } }
                             }
                             td.mono.wideonly { (peer.address.to_string()) }
-                            td { (delay(position)) }
+                            td {
+                                (delay(position))
+                                @if let Some(text) = wrong_clock(cx, &peer.name) {
+                                    " " span.to.bad { (icon("bad")) (text) }
+                                }
+                            }
                         }
                     }
-                    @for address in &cluster.failed {
+                    @for MissingPeer { address, name, .. } in &cx.view.trail.outlook.missing_peers {
                         tr {
-                            th scope="row" { (address.to_string()) }
+                            th scope="row" {
+                                @match name {
+                                    Some(name) => bdi { (short(name, 60)) },
+                                    None => (address.to_string()),
+                                }
+                            }
                             td.mono.wideonly { (address.to_string()) }
                             td {
                                 span.to.bad {
@@ -142,6 +153,14 @@ fn members(cx: Context<'_>) -> Markup {
             } }
         }
     }
+}
+
+/// Describes the clock of a peer if it differs too much from this host's.
+fn wrong_clock(cx: Context<'_>, peer: &str) -> Option<String> {
+    let offset = cx.view.metrics.gossip.clock_offsets().get(peer).filter(|own| own.is_wrong())?;
+    let distance = long(Duration::from_secs((offset.seconds.abs() + 0.5) as u64));
+    let direction = if offset.seconds > 0.0 { "ahead of" } else { "behind" };
+    Some(format!("clock is {distance} {direction} this instance's"))
 }
 
 /// Describes the cluster's synchronization state.

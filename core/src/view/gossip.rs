@@ -173,6 +173,14 @@ impl ClusterView {
         for (peer, histogram) in measured.pings() {
             family.histogram(&[("peer", &**peer)], histogram);
         }
+        let family = page.family(
+            "campana_cluster_clock_offset_seconds",
+            Kind::Gauge,
+            "How far the clock of a campana peer is ahead of this instance's.",
+        );
+        for (peer, offset) in measured.clock_offsets() {
+            family.number(&[("peer", &**peer)], offset.seconds);
+        }
     }
 
     fn collect_streams(&self, measured: &Gossip, page: &mut Page) {

@@ -277,6 +277,24 @@ tests:
             exp_annotations:
               summary: a has an unreachable or unsynchronized peer
               description: Compare `campanactl cluster show` with the --cluster.peer flags.
+  - name: A clock that is more than 30 s ahead or behind is reported
+    interval: 1m
+    input_series:
+      - series: 'campana_cluster_clock_offset_seconds{instance="a", peer="b"}'
+        values: -120x20
+      - series: 'campana_cluster_clock_offset_seconds{instance="a", peer="c"}'
+        values: 25x20
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: CampanaClockDiffers
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: CampanaClockDiffers
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, peer: b}
+            exp_annotations:
+              summary: The clocks of a and b differ by 2m 0s
+              description: A wrong clock causes false or missed pages. Check the time synchronization of both hosts.
   - name: Installations in two namespaces are not compared
     interval: 1m
     input_series:

@@ -92,6 +92,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has an unreachable or unsynchronized peer"
           description: Compare `campanactl cluster show` with the --cluster.peer flags.
+      - alert: CampanaClockDiffers
+        expr: abs(campana_cluster_clock_offset_seconds) > 30
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ by {{ $value | humanizeDuration }}"
+          description: A wrong clock causes false or missed pages. Check the time synchronization of both hosts.
       - alert: CampanaHeartbeatDiffers
         expr: |
           max by (namespace, job, heartbeat) (campana_heartbeat_missing)

@@ -26,6 +26,7 @@ use campana_host::{
     files, trust,
 };
 use serde::Deserialize;
+use ureq::http::HeaderMap;
 use ureq::{Agent, http::Request};
 
 use crate::{
@@ -60,7 +61,16 @@ pub(crate) struct Response {
     pub(crate) status: u16,
     /// The body.
     pub(crate) body: String,
+    pub(crate) headers: HeaderMap,
     /// The request URL, for messages.
+    url: String,
+}
+
+/// A response whose body may be binary.
+struct RawResponse {
+    status: u16,
+    body: Vec<u8>,
+    headers: HeaderMap,
     url: String,
 }
 
@@ -132,31 +142,33 @@ impl Client {
 
     /// Downloads a file from an API path.
     pub(crate) fn download(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        let (status, bytes, url) = self.exchange("GET", path, "*/*", None)?;
+        let RawResponse { status, body: bytes, headers, url } =
+            self.exchange("GET", path, "*/*", None)?;
         if status == 200 {
             return Ok(bytes);
         }
         let body = String::from_utf8_lossy(&bytes).into_owned();
         let path = path.split('?').next().unwrap_or(path);
-        Response { status, body, url }.check(&format!("GET {path}"))?;
+        Response { status, body, headers, url }.check(&format!("GET {path}"))?;
         Ok(Vec::new())
     }
 
     fn send(&self, method: &str, path: &str, body: Option<&str>) -> Result<Response, Failure> {
-        let (status, body, url) = self.exchange(method, path, "application/json", body)?;
+        let RawResponse { status, body, headers, url } =
+            self.exchange(method, path, "application/json", body)?;
         let body = String::from_utf8(body)
             .map_err(|_| format!("{method} {}: the response is not valid UTF-8", quote(&url)))?;
-        Ok(Response { status, body, url })
+        Ok(Response { status, body, headers, url })
     }
 
-    /// Makes a request; returns the status, the body and the URL.
+    /// Makes a request.
     fn exchange(
         &self,
         method: &str,
         path: &str,
         accepts: &str,
         body: Option<&str>,
-    ) -> Result<(u16, Vec<u8>, String), Failure> {
+    ) -> Result<RawResponse, Failure> {
         // The management endpoints and the metrics are outside the API.
         let api = if path.starts_with("/-/") || path == "/metrics" { "" } else { "/api/v2" };
         let url = format!("{}{api}{path}", self.address.url);
@@ -194,7 +206,7 @@ impl Client {
         let status = response.status().as_u16();
         let read = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
         let body = read.map_err(|e| failed(&client::to_send_error(e).message))?;
-        Ok((status, body, url))
+        Ok(RawResponse { status, body, headers: response.into_parts().0.headers, url })
     }
 
     /// Returns the server's URL, without credentials.

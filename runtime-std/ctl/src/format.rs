@@ -9,7 +9,9 @@ use campana_core::{
 };
 
 use crate::{
-    model::{Acknowledgement, Alert, Cluster, Pairs, Silence, SilenceMatcher, Status, to_json},
+    model::{
+        Acknowledgement, Alert, Cluster, Pairs, Peer, Silence, SilenceMatcher, Status, to_json,
+    },
     session::{Failure, OutputFormat, Session, print, print_raw},
     tabs::{align, row},
 };
@@ -258,8 +260,8 @@ pub(crate) fn config(session: &Session, status: &Status) -> String {
     }
 }
 
-/// Shows the cluster's state.
-pub(crate) fn cluster(session: &Session, cluster: &Cluster) -> String {
+/// Shows the cluster's state, and in the extended format its `missing` peers.
+pub(crate) fn cluster(session: &Session, cluster: &Cluster, missing: &[Peer]) -> String {
     if session.output_format() == OutputFormat::Json {
         return to_json(cluster);
     }
@@ -271,6 +273,13 @@ pub(crate) fn cluster(session: &Session, cluster: &Cluster) -> String {
         text.push_str("\nAddress\tName\n");
         for peer in peers {
             text.push_str(&row(&[&peer.address, &peer.name, ""]));
+        }
+        if !missing.is_empty() {
+            text.push_str("\nMissing\tName\n");
+        }
+        for peer in missing {
+            let name = if peer.name.is_empty() { "(never reached)" } else { &peer.name };
+            text.push_str(&row(&[&peer.address, name]));
         }
     }
     align(&text)

@@ -1,11 +1,11 @@
 //! The server: its version, `cluster show` and `config show`.
 
-use campana_core::metrics::Build;
+use campana_core::{client::url::decode, metrics::Build};
 
 use crate::{
     client::Client,
     format,
-    model::Status,
+    model::{Peer, Status},
     session::{Failure, Session, print},
 };
 
@@ -48,5 +48,12 @@ pub(crate) fn config(session: &Session) -> Result<(), Failure> {
 
 /// Shows the cluster's state.
 pub(crate) fn cluster(session: &Session) -> Result<(), Failure> {
-    print(&format::cluster(session, &status(session)?.cluster))
+    let response = connect(session)?.get("/status")?;
+    let status: Status = response.json("GET /status")?;
+    let header = response.headers.get("campana-missing-peers").filter(|_| !session.is_amtool());
+    let list = header.and_then(|header| header.to_str().ok()).unwrap_or_default();
+    let missing = list.split(", ").filter_map(|peer| peer.split_once(";name="));
+    let missing =
+        missing.map(|(address, name)| Peer { address: address.into(), name: decode(name) });
+    print(&format::cluster(session, &status.cluster, &Vec::from_iter(missing)))
 }

@@ -1,7 +1,6 @@
-//! Gossip setup: TCP and UDP sockets on one port, TLS with peers, and the addresses of this host.
+//! Gossip setup: TCP and UDP sockets on one port, and TLS with peers.
 
 use std::{
-    fs,
     io::{self, ErrorKind},
     net::{IpAddr, SocketAddr, TcpListener, UdpSocket},
     sync::{Arc, Mutex, PoisonError},
@@ -12,7 +11,7 @@ use std::{
 use campana_core::{
     cli::Settings,
     client::http::TlsVersion,
-    cluster::{self, local_addresses},
+    cluster,
     config::{GossipTls, Origin, gossip_tls},
     engine::{Input, gossip_start},
     event::Event,
@@ -22,6 +21,7 @@ use rustls::{ClientConfig, ServerConfig, pki_types::ServerName};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::{
+    addresses::own_addresses,
     files, listen,
     log::Log,
     trust::{self, system::TLS_RELOAD_INTERVAL},
@@ -89,8 +89,9 @@ pub fn open(log: &Log, options: &Settings) -> Result<Option<(Sockets, cluster::S
     warning.iter().for_each(|event| log.write(event));
     let sockets = bind(address, tls).map_err(|e| failed(address, e.to_string()))?;
     let bound = sockets.streams.local_addr().map_err(|e| failed(address, e.to_string()))?;
-    let (settings, event) = gossip_start(options, canonical(bound), own_addresses())
-        .map_err(|err| failed(address, err))?;
+    let own = own_addresses(options.cluster().allow_insecure_public_advertise_address_discovery);
+    let (settings, event) =
+        gossip_start(options, canonical(bound), own).map_err(|err| failed(address, err))?;
     event.iter().for_each(|event| log.write(event));
     Ok(Some((sockets, settings)))
 }
@@ -157,24 +158,6 @@ fn bind_packets(address: SocketAddr) -> io::Result<UdpSocket> {
     socket.set_recv_buffer_size(RECEIVE_BUFFER_BYTES).ok();
     socket.bind(&address.into())?;
     Ok(socket.into())
-}
-
-/// Returns this host's source addresses for outbound traffic. Falls back to all its addresses only
-/// if there are none, since those of container bridges are unreachable. Sends no packets.
-fn own_addresses() -> Vec<IpAddr> {
-    // Addresses reserved for documentation, which use the default route.
-    let probes = [("0.0.0.0:0", "198.51.100.1:9"), ("[::]:0", "[2001:db8::1]:9")];
-    let used = probes.into_iter().filter_map(|(from, to)| {
-        let socket = UdpSocket::bind(from).ok()?;
-        socket.connect(to).ok()?;
-        Some(socket.local_addr().ok()?.ip())
-    });
-    let used: Vec<IpAddr> = used.collect();
-    if !used.is_empty() {
-        return used;
-    }
-    let trie = fs::read_to_string("/proc/net/fib_trie").unwrap_or_default();
-    local_addresses(&trie).collect()
 }
 
 /// Converts an IPv4-mapped address, as dual-stack sockets report it, to plain IPv4.

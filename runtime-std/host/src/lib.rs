@@ -11,6 +11,7 @@
 use crc32fast as _;
 
 pub mod access;
+mod addresses;
 pub mod auto_reload;
 #[cfg(feature = "client")]
 pub mod client;

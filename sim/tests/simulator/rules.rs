@@ -16,6 +16,7 @@ mod maintenance;
 mod manual;
 mod messages;
 mod missed_calls;
+mod networks;
 mod owed;
 mod polls;
 mod recipients;

@@ -27,6 +27,7 @@ mod local_zone;
 mod mail;
 mod manual;
 mod migration;
+mod missing_peers;
 mod moved;
 mod network;
 mod operations;

@@ -228,11 +228,8 @@ fn campana_specific_features_are_in_the_manual() {
         .map(|flag| format!("--{flag}"))
         .collect();
 
-    let directory = campana_tests::tempdir();
-    let flags = campana_tests::host::flags_for_all_metrics(directory.path());
-    let program =
-        Launcher::new(&built_program("campana"), &directory).gossip().flags(flags).start();
-    let page = program.request("GET", "/metrics", b"").expect("a response").text();
+    let server = campana_tests::cluster::AllMetrics::start();
+    let (program, page) = (&server.program, server.page());
     let metrics: BTreeSet<&str> =
         page.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split(' ').next()).collect();
     let named = |c: char| c.is_ascii_lowercase() || c == '_';

@@ -18,7 +18,10 @@ use campana_core::{
     metrics::Build,
     yaml::{self, Node},
 };
-use campana_tests::drivers::{Launcher, Output, built_program, ctl, tool};
+use campana_tests::{
+    cluster::AllMetrics,
+    drivers::{Launcher, Output, built_program, ctl, tool},
+};
 
 campana_tests::on_both! {
     the_service_manager_is_notified_of_readiness_and_shutdown,
@@ -280,11 +283,7 @@ fn campana_replaces_debians_alertmanager_package() {
 /// Every metric in the example rules and dashboard exists.
 #[test]
 fn example_rules_and_dashboard_use_existing_metrics() {
-    let directory = campana_tests::tempdir();
-    let flags = campana_tests::host::flags_for_all_metrics(directory.path());
-    let program =
-        Launcher::new(&built_program("campana"), &directory).gossip().flags(flags).start();
-    let page = program.request("GET", "/metrics", b"").expect("a response").text();
+    let page = AllMetrics::start().page();
     for file in ["campana.rules.yml", "dashboard.json"] {
         let text =
             fs::read_to_string(packaging().join("examples").join(file)).expect("it is there");

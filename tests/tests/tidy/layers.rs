@@ -21,6 +21,7 @@ const LAYERS: [&[&str]; 11] = [
     &["wire", "event", "instrument"],
     &["echo", "label"],
     &[
+        "cluster",
         "interval",
         "template",
         "yaml",
@@ -35,7 +36,6 @@ const LAYERS: [&[&str]; 11] = [
         "health",
         "persist",
         "history",
-        "cluster",
     ],
     &["client", "access"],
     &["notify", "metrics", "route", "group", "delivery"],

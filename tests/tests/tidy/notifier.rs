@@ -65,7 +65,9 @@ fn imports(modules: &BTreeMap<String, String>) -> BTreeMap<&str, BTreeSet<&str>>
                 };
                 let owners = modules.keys().filter(|own| absolute.starts_with(&format!("{own}::")));
                 let owner = owners.max_by_key(|own| own.len());
-                imports.entry(module).or_default().extend(owner.map(String::as_str));
+                // A file may import the variants of its own enums.
+                let other = owner.filter(|owner| *owner != module);
+                imports.entry(module).or_default().extend(other.map(String::as_str));
             }
         }
     }

@@ -483,4 +483,23 @@ events! {
     GroupFailed as "NotifyFailed" {
         group_key as "aggrGroup": Arc<str>, num_alerts: u64, err: String, receiver: Arc<str>,
     } => Error, "dispatcher", "Notify for alerts failed";
+
+    // The health of a cluster
+
+    /// A member has stopped responding.
+    MemberFailed { peer: Arc<str>, address: String }
+        => Warn, "cluster", "Lost a cluster member; if it still runs, both sides notify";
+    /// A member has announced that it leaves.
+    MemberLeft { peer: Arc<str>, address: String } => Info, "cluster", "A cluster member has left";
+    /// A member that had failed or left is back, or another one has its address.
+    MemberReturned { peer: Arc<str>, address: String }
+        => Info, "cluster", "A cluster member is back";
+    /// With TLS, a probe got its response only on a new connection.
+    PeerRespondsLate { peer: Arc<str>, address: String }
+        => Warn, "cluster", "Peer responds late; the network may be slow or lose packets";
+    /// The clock of a peer differs from this host's by more than 30 s.
+    PeerClockDiffers { peer: Arc<str>, offset: String }
+        => Warn, "cluster", "The clock of a peer differs from this host's; synchronize both";
+    /// The clock of a peer no longer differs.
+    PeerClockAgrees { peer: Arc<str> } => Info, "cluster", "The clock of a peer is right again";
 }

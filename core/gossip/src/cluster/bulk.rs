@@ -4,6 +4,9 @@
 //! and the next stream carries them all, up to a limit: a slow member gets fewer and larger streams
 //! and delays no other member. A failed stream is retried while the member is live. A log that
 //! grows too long drops its oldest records, which full exchanges deliver later.
+//!
+//! If a member's streams stall, as behind a firewall that passes only UDP, the records that fit are
+//! also copied to it in packets. Packets are not acknowledged, so the streams go on.
 
 use alloc::{
     collections::{BTreeMap, VecDeque},
@@ -25,6 +28,20 @@ pub const GOSSIP_BULK_MESSAGE_BYTES: usize = 1 << 20;
 
 /// The delay before a failed stream is retried.
 const RETRY: Duration = Duration::from_secs(1);
+
+/// How long a member's records may wait for a stream before they are copied in packets. It is far
+/// above the time of a healthy stream, and far below the peer timeout.
+const STALLED_AFTER: Duration = Duration::from_secs(3);
+
+/// How often each record is copied, since packets can be lost.
+const COPIES: usize = 3;
+
+/// The packets with copies that a member gets per key and gossip tick: 100 kB/s by default.
+const COPY_PACKETS_PER_TICK: usize = 20;
+
+/// The bytes of records up to which such a packet is filled. It leaves room for tunnels, because a
+/// path that drops large packets is one reason why streams stall.
+const COPY_PACKET_BYTES: usize = 1000;
 
 /// The size charged per record in addition to its bytes, so that many small records are bounded
 /// too.
@@ -58,6 +75,24 @@ struct Cursor {
     next: u64,
     is_busy: bool,
     retry_at: Option<Instant>,
+    /// When the first stream began that has not arrived yet.
+    waiting_since: Option<Instant>,
+    /// The index of the next record for each round of copies.
+    copied: [u64; COPIES],
+}
+
+impl Cursor {
+    const fn new(next: u64) -> Self {
+        Self { next, is_busy: false, retry_at: None, waiting_since: None, copied: [next; COPIES] }
+    }
+}
+
+/// Records of one key for one packet to a member whose streams stall.
+#[derive(Debug)]
+pub(super) struct PacketCopy {
+    pub(super) key: &'static str,
+    pub(super) member: MemberId,
+    pub(super) data: Vec<u8>,
 }
 
 /// Records for one stream to one member.
@@ -108,11 +143,7 @@ impl Bulk {
         let log = self.0.entry(name.0).or_default();
         let end = log.end();
         for member in targets {
-            log.members.entry(member).or_insert(Cursor {
-                next: end,
-                is_busy: false,
-                retry_at: None,
-            });
+            log.members.entry(member).or_insert(Cursor::new(end));
         }
         log.bytes += bytes.len() + RECORD_OVERHEAD;
         log.indexes.insert(name.1.clone(), end);
@@ -156,8 +187,44 @@ impl Bulk {
             log.trim();
             return self.next(now);
         }
-        log.members.get_mut(&member).expect("just read").is_busy = true;
+        let cursor = log.members.get_mut(&member).expect("just read");
+        cursor.is_busy = true;
+        cursor.waiting_since.get_or_insert(now);
         Some(Batch { key, member, data: data.into(), upto })
+    }
+
+    /// Takes the packets of one gossip tick for the members whose streams stall. `room` is the size
+    /// of the largest record of a key that fits into a packet.
+    pub(super) fn copies(&mut self, now: Instant, room: impl Fn(&str) -> usize) -> Vec<PacketCopy> {
+        let mut copies = Vec::new();
+        for (&key, Log { base, records, members, .. }) in &mut self.0 {
+            for (&member, cursor) in members {
+                if cursor.waiting_since.is_none_or(|since| now < since + STALLED_AFTER) {
+                    continue;
+                }
+                // A round ends where the one before it was, so that a record's copies go out in
+                // different ticks.
+                let mut end = *base + records.len() as u64;
+                let mut packets = Vec::new();
+                for copied in &mut cursor.copied {
+                    let start = cursor.next.max(*copied);
+                    let due =
+                        records.range((start - *base) as usize..(end.max(start) - *base) as usize);
+                    *copied = start + fill(&mut packets, due, room(key));
+                    end = start;
+                }
+                copies.extend(packets.into_iter().map(|data| PacketCopy { key, member, data }));
+            }
+        }
+        copies
+    }
+
+    /// Returns whether records wait for a stream that may stall, and have not been copied.
+    pub(super) fn may_need_copies(&self) -> bool {
+        self.0.values().any(|log| {
+            let is_behind = |cursor: &Cursor| cursor.copied.iter().any(|next| *next < log.end());
+            log.members.values().any(is_behind)
+        })
     }
 
     /// Records the outcome of a batch.
@@ -170,7 +237,10 @@ impl Bulk {
         cursor.retry_at = None;
         match outcome.upto {
             // The log may have dropped records beyond those that the member received.
-            Some(upto) => cursor.next = upto.max(base),
+            Some(upto) => {
+                cursor.next = upto.max(base);
+                cursor.waiting_since = None;
+            }
             None => cursor.retry_at = Some(now + RETRY),
         }
         if cursor.next >= end {
@@ -243,6 +313,30 @@ impl Log {
             self.pop();
         }
     }
+}
+
+/// Adds records to the `packets` of a tick while there is space, and skips those above `room`.
+/// Returns how many are done.
+fn fill<'a>(
+    packets: &mut Vec<Vec<u8>>,
+    records: impl Iterator<Item = &'a Option<Record>>,
+    room: usize,
+) -> u64 {
+    let mut done = 0;
+    for record in records {
+        if let Some((_, bytes)) = record.as_ref().filter(|(_, bytes)| bytes.len() <= room) {
+            let has_space = packets.len() < COPY_PACKETS_PER_TICK;
+            match packets.last_mut() {
+                Some(last) if last.len() + bytes.len() <= COPY_PACKET_BYTES.min(room) => {
+                    last.extend_from_slice(bytes);
+                }
+                _ if has_space => packets.push(bytes.to_vec()),
+                _ => break,
+            }
+        }
+        done += 1;
+    }
+    done
 }
 
 #[cfg(test)]

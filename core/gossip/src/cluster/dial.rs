@@ -36,6 +36,16 @@ struct Missing {
     name: Option<Arc<str>>,
 }
 
+/// A peer that has failed or left, or was never reached.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MissingPeer {
+    /// The address at which it is retried.
+    pub address: SocketAddr,
+    /// The name that it had as a member.
+    pub name: Option<Arc<str>>,
+}
+
 impl Dialer {
     /// Returns the addresses of failed peers that are still retried.
     pub(super) fn failed_addresses(&self) -> Vec<SocketAddr> {
@@ -50,9 +60,18 @@ impl Dialer {
         self.failed.contains_key(&addr)
     }
 
-    /// Stops counting a member as missing, at its new address and at any earlier one.
-    pub(super) fn on_joined(&mut self, addr: SocketAddr, name: &str) {
-        self.failed.retain(|at, it| *at != addr && it.name.as_deref() != Some(name));
+    /// Returns the failed peers that are still retried.
+    pub(super) fn missing_peers(&self) -> impl Iterator<Item = MissingPeer> {
+        self.failed.iter().map(|(&address, peer)| MissingPeer { address, name: peer.name.clone() })
+    }
+
+    /// Stops counting a member as missing, at its new address and at any earlier one. Returns
+    /// whether it takes the place of one that was a member before.
+    pub(super) fn on_joined(&mut self, addr: SocketAddr, name: &str) -> bool {
+        let found = self
+            .failed
+            .extract_if(.., |at, peer| *at == addr || peer.name.as_deref() == Some(name));
+        found.filter(|(_, peer)| peer.name.is_some()).count() > 0
     }
 
     /// Records a missing peer. Above the limit, the one that has been missing longest is forgotten.
@@ -81,6 +100,28 @@ impl Dialer {
         if !is_known {
             self.dials.push_back(Dial { to, reason });
             self.start_dials(local, streams, now);
+        }
+    }
+
+    /// Dials all missing peers now. An attempt that is still connecting starts again, because the
+    /// kernel would repeat its lost SYN only seconds later.
+    pub(super) fn redial_missing(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        now: Instant,
+    ) {
+        let is_connecting = |exchange: &Exchange| {
+            matches!(exchange.kind, Kind::Sync(SyncReason::Reconnect | SyncReason::Refresh))
+                && !exchange.is_state_sent
+        };
+        let stalled = streams.exchanges.iter().filter(|(_, exchange)| is_connecting(exchange));
+        let stalled = stalled.filter(|(_, exchange)| self.is_missing(exchange.peer));
+        for id in Vec::from_iter(stalled.map(|(id, _)| *id)) {
+            streams.drop_exchange(local, id);
+        }
+        for address in self.failed_addresses() {
+            self.dial(local, streams, now, address, SyncReason::Reconnect);
         }
     }
 

@@ -26,7 +26,7 @@ use crate::{
     id::StreamId,
     time::Instant,
     wire::{
-        gossip::{FrameCursor, Outline, find_uptime},
+        gossip::{FrameCursor, Outline, find_clock, find_uptime},
         memberlist::{NodeState, PushNode, PushPull, StreamMessage, encode_stream},
     },
 };
@@ -144,11 +144,29 @@ impl StateMerge<'_> {
         let local = &mut *self.membership.local;
         local.stats.full_states_received.add(state.len());
         local.continuity.merge(now, find_uptime(state));
+        measure_clock(local, now, state);
         let parts = parts.inspect_err(|error| local.refuse(from, error))?;
         for (key, data) in parts.into_iter().filter(|(_, data)| !data.is_empty()) {
             local.effects.push_back(Effect::Merge { key, data, source: Source::FullState });
         }
         Ok(())
+    }
+}
+
+/// Compares the time in a campana member's state with this host's.
+fn measure_clock(local: &mut Local, now: Instant, state: &[u8]) {
+    let sender = Outline::find(state).ok().flatten().and_then(|own| local.members.id(own.from));
+    let sender = sender.filter(|id| *id != local.me).and_then(|id| local.members.get_mut(id));
+    let Some(member) = sender else { return };
+    let Some(theirs) = find_clock(state) else {
+        // It may have been replaced by an older release.
+        member.clock_offset = None;
+        return;
+    };
+    let Some(offset) = local.clock.offset_of(now, theirs) else { return };
+    let last = member.clock_offset.replace(offset);
+    if let Some(event) = offset.change(last, &member.name) {
+        local.log(event);
     }
 }
 
@@ -232,7 +250,8 @@ pub(super) fn state_wanted(
     };
     let from = String::from(&*local.name);
     let uptime = local.continuity.uptime(local.now);
-    Some(StateRequest { stream: id, form, label, from, uptime, theirs, after })
+    let now = local.clock.at(local.now);
+    Some(StateRequest { stream: id, form, label, from, uptime, now, theirs, after })
 }
 
 /// Sends the selected records of the state. Returns `false` if the stream has ended, or if there

@@ -8,7 +8,7 @@ use alloc::{
 use core::{net::SocketAddr, time::Duration};
 
 use super::{
-    bulk::{Batch, Bulk, EncodedBatch, RecordName},
+    bulk::{Batch, Bulk, EncodedBatch, PacketCopy, RecordName},
     error::ExchangeError,
     formula::{DEAD_TIME, RETRANSMIT_MULT, transmit_limit},
     local::Local,
@@ -205,8 +205,8 @@ impl Gossip {
 
     /// Arms the gossip timer if there is something to send, and a member to send it to.
     pub(super) fn arm_tick(&mut self, local: &mut Local) {
-        let is_idle =
-            self.membership.is_empty() && self.records.is_empty() && !self.bulk.has_work();
+        let has_bulk = self.bulk.has_work() || (!local.settings.tls && self.bulk.may_need_copies());
+        let is_idle = self.membership.is_empty() && self.records.is_empty() && !has_bulk;
         if !is_idle && local.members.len() > 1 && local.timers.get(Timer::Gossip).is_none() {
             local.arm_every(Timer::Gossip, self.gossip_origin, local.settings.gossip_interval);
         }
@@ -225,6 +225,7 @@ impl Gossip {
             }
         }
         self.send_bulk(local, streams, now);
+        self.send_copies(local, streams, now);
         let me = local.me;
         let fanout = if is_small(local) && !self.records.is_empty() {
             local.members.len()
@@ -392,6 +393,20 @@ impl Gossip {
         match self.bulk.next_retry().filter(|_| open < GOSSIP_BULK_STREAMS_MAX) {
             Some(at) => local.timers.set(Timer::Bulk, at),
             None => drop(local.timers.clear(Timer::Bulk)),
+        }
+    }
+
+    /// Sends the records of stalled streams in packets, unless those need TCP too.
+    fn send_copies(&mut self, local: &mut Local, streams: &mut Streams, now: Instant) {
+        if local.settings.tls {
+            return;
+        }
+        let packet_room = packet_room(local.label());
+        let room = |key: &str| packet_room.saturating_sub(PART_OVERHEAD + 1 + part::overhead(key));
+        for PacketCopy { key, member, data } in self.bulk.copies(now, room) {
+            let message = part::encode(key, &data);
+            local.stats.updates_sent.add(message.len());
+            self.send_to_member(local, streams, member, &[encoded(&Message::User(message))]);
         }
     }
 

@@ -7,6 +7,7 @@ use alloc::{
 use core::net::SocketAddr;
 
 use super::{
+    clock::WallClock,
     continuity::Continuity,
     formula::Health,
     member::{Member, MemberId, Name, Table},
@@ -17,7 +18,7 @@ use crate::{
     event::Event,
     id::StreamId,
     rng::Rng,
-    time::Instant,
+    time::{Instant, Now},
     timer::Timers,
     wire::{
         gossip::MESH_RECORD_BYTES_MAX,
@@ -44,6 +45,7 @@ pub(super) struct Local {
     pub(super) name: Name,
     pub(super) me: MemberId,
     pub(super) now: Instant,
+    pub(super) clock: WallClock,
     pub(super) rng: Rng,
     pub(super) timers: Timers<Timer>,
     pub(super) effects: VecDeque<Effect>,
@@ -64,13 +66,16 @@ pub(super) struct Local {
 
 impl Local {
     /// Creates the state of a node whose only member is itself, as announced in `alive`.
-    pub(super) fn new(now: Instant, settings: Settings, mut rng: Rng, alive: &Alive) -> Self {
+    pub(super) fn new(now: Now, settings: Settings, mut rng: Rng, alive: &Alive) -> Self {
+        let clock = WallClock::new(now);
+        let now = now.instant;
         let mut members = Table::default();
         let me = members.insert(now, &mut rng, alive);
         Self {
             name: settings.name.as_str().into(),
             me,
             now,
+            clock,
             timers: Timers::new(),
             effects: VecDeque::new(),
             members,

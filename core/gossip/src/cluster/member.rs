@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::{net::SocketAddr, time::Duration};
 
-use super::suspicion::Suspicion;
+use super::{clock::ClockOffset, suspicion::Suspicion};
 use crate::{
     map::Map,
     rng::Rng,
@@ -31,6 +31,8 @@ pub(super) struct Member {
     pub(super) requests_chunks: bool,
     /// Whether a full exchange has shown that the member is not campana.
     pub(super) is_foreign: bool,
+    /// By the last full exchange with it; `None` if it does not send its time.
+    pub(super) clock_offset: Option<ClockOffset>,
     /// When the state last changed.
     pub(super) changed: Instant,
     /// Runs while the state is suspect.
@@ -121,6 +123,7 @@ impl Table {
             state: NodeState::Dead,
             requests_chunks: false,
             is_foreign: false,
+            clock_offset: None,
             changed: now,
             suspicion: None,
             rival: None,

@@ -128,7 +128,10 @@ impl Membership<'_> {
         if !was_live {
             self.local.met_others |= id != self.local.me;
             self.local.stats.joined.increase();
-            self.dialer.on_joined(peer.address, &peer.name);
+            if self.dialer.on_joined(peer.address, &peer.name) {
+                let address = peer.address.to_string();
+                self.local.log(Event::MemberReturned { peer: peer.name.clone(), address });
+            }
             self.local.log(Event::PeerJoined {
                 peer: peer.name.clone(),
                 address: peer.address.to_string(),
@@ -226,7 +229,15 @@ impl Membership<'_> {
             self.local.lost = Some(now);
             self.gossip.forget_member(id);
             self.transfers.forget_transfers(self.local, now, id, address);
-            self.dialer.on_left(now, address, Some(name.clone()));
+            // After a quick restart, the process is a member already, under a new random name.
+            if self.local.member_at(address).is_none() {
+                self.dialer.on_left(now, address, Some(name.clone()));
+                let (peer, address) = (name.clone(), address.to_string());
+                self.local.log(match state {
+                    NodeState::Left => Event::MemberLeft { peer, address },
+                    _ => Event::MemberFailed { peer, address },
+                });
+            }
         }
         self.local.log(Event::PeerLeft { peer: name.clone(), address: address.to_string() });
         self.local.effects.push_back(Effect::Left(Peer { name, address }));

@@ -19,7 +19,7 @@ use super::{
     rejoin::Rejoin,
     streams::Streams,
     timer::Timer,
-    types::{Effect, is_unroutable, split_host_port},
+    types::{Effect, Stats, is_unroutable, split_host_port},
 };
 use crate::{
     event::Event,
@@ -50,6 +50,9 @@ pub(super) struct Peers {
     lookups: BTreeMap<ResolveId, Lookup>,
     /// Known peers whose names have no address yet.
     empty: BTreeSet<usize>,
+    /// The addresses that a refresh has found, until the next exchange with them ends. That may be
+    /// a reconnect: behind a firewall that drops packets, one is nearly always in flight.
+    refreshing: BTreeSet<SocketAddr>,
     next_id: Counter,
     join_phase: JoinPhase,
     /// The number of peers reached in the initial join.
@@ -76,6 +79,7 @@ impl Peers {
             known: peers.iter().filter_map(split).collect(),
             lookups: BTreeMap::new(),
             empty: BTreeSet::new(),
+            refreshing: BTreeSet::new(),
             next_id: Counter::default(),
             join_phase: JoinPhase::Waiting,
             reached: 0,
@@ -127,7 +131,7 @@ impl Peers {
         let (host, port) = &self.known[lookup.peer];
         if let Ok(ip) = host.parse::<IpAddr>() {
             let addr = SocketAddr::new(ip, *port);
-            return found(local, streams, dialer, now, addr, lookup.reason);
+            return self.found(local, streams, dialer, now, addr, lookup.reason);
         }
         if self.lookups.values().any(|other| other.peer == lookup.peer) {
             return;
@@ -158,7 +162,7 @@ impl Peers {
             Ok(ips) => {
                 for ip in ips {
                     let addr = SocketAddr::new(ip.to_canonical(), port);
-                    found(local, streams, dialer, now, addr, reason);
+                    self.found(local, streams, dialer, now, addr, reason);
                 }
             }
             Err(err) => {
@@ -207,11 +211,14 @@ impl Peers {
         let is_ok = result.is_ok();
         match dial.reason {
             SyncReason::Join => self.reached += usize::from(is_ok),
-            SyncReason::Refresh if is_ok => local.stats.refresh_joins.increase(),
-            SyncReason::Refresh => local.stats.refresh_joins_failed.increase(),
             SyncReason::Reconnect if is_ok => local.stats.reconnections.increase(),
             SyncReason::Reconnect => local.stats.reconnections_failed.increase(),
-            SyncReason::Return | SyncReason::Periodic | SyncReason::Chunk => {}
+            SyncReason::Refresh | SyncReason::Return | SyncReason::Periodic | SyncReason::Chunk => {
+            }
+        }
+        if self.refreshing.remove(&dial.to) {
+            let Stats { refresh_joins, refresh_joins_failed, .. } = &mut local.stats;
+            if is_ok { refresh_joins } else { refresh_joins_failed }.increase();
         }
         if let Err(error) = result {
             let err = error.to_string();
@@ -260,25 +267,29 @@ impl Peers {
             }
         }
     }
-}
 
-/// Handles a resolved address of a configured peer.
-fn found(
-    local: &mut Local,
-    streams: &mut Streams,
-    dialer: &mut Dialer,
-    now: Instant,
-    addr: SocketAddr,
-    reason: SyncReason,
-) {
-    let is_member = local.members.iter().any(|(_, m)| m.is_live() && m.addr == addr);
-    if addr == local.settings.advertise || (is_member && reason == SyncReason::Refresh) {
-        return;
+    /// Handles a resolved address of a configured peer.
+    fn found(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        dialer: &mut Dialer,
+        now: Instant,
+        addr: SocketAddr,
+        reason: SyncReason,
+    ) {
+        let is_member = local.members.iter().any(|(_, m)| m.is_live() && m.addr == addr);
+        if addr == local.settings.advertise || (is_member && reason == SyncReason::Refresh) {
+            return;
+        }
+        if !is_member && reason == SyncReason::Join {
+            dialer.on_left(now, addr, None);
+        }
+        if reason == SyncReason::Refresh {
+            self.refreshing.insert(addr);
+        }
+        dialer.dial(local, streams, now, addr, reason);
     }
-    if !is_member && reason == SyncReason::Join {
-        dialer.on_left(now, addr, None);
-    }
-    dialer.dial(local, streams, now, addr, reason);
 }
 
 pub(super) fn reconnect(

@@ -163,7 +163,13 @@ impl Probes {
             let peer = probe.name;
             let address = probe.addr.to_string();
             let topic = alloc::format!("no udp {peer}");
-            local.log_once(topic, Event::PeerWithoutUdp { peer, address });
+            // With TLS, packets travel by TCP too.
+            let event = if local.settings.tls {
+                Event::PeerRespondsLate { peer, address }
+            } else {
+                Event::PeerWithoutUdp { peer, address }
+            };
+            local.log_once(topic, event);
         } else if local.members.get(probe.target).is_none_or(|member| member.addr == probe.addr) {
             let missing = probe.nacks_expected - probe.nacks;
             local.health.apply(if probe.nacks_expected > 0 { missing.max(0) } else { 1 });

@@ -12,7 +12,7 @@ use crate::{
     id::StreamId,
     time::Timestamp,
     wire::{
-        gossip::{FrameCursor, MESH_RECORD_BYTES_MAX, Outline, write_uptime},
+        gossip::{FrameCursor, MESH_RECORD_BYTES_MAX, Outline, write_clock, write_uptime},
         memberlist::{PushNode, PushPull, StreamMessage, encode_stream, encode_stream_plainly},
     },
 };
@@ -88,6 +88,8 @@ pub struct StateRequest {
     pub(super) from: String,
     /// The cluster's uptime, as this node knows it.
     pub(super) uptime: Duration,
+    /// This node's wall clock.
+    pub(super) now: Timestamp,
     /// The digest of the peer's records, if it sent one.
     pub(super) theirs: Option<Digest>,
     /// Records up to this cursor are skipped: the peer has them or does not want them.
@@ -265,6 +267,7 @@ impl StateRequest {
             };
             outline.encode(&mut user_state);
             write_uptime(&mut user_state, self.uptime);
+            write_clock(&mut user_state, self.now);
         }
         let state_bytes = user_state.len();
         let message = PushPull { join, nodes: nodes.clone(), user_state };
@@ -325,6 +328,7 @@ mod tests {
             };
             let wanted = StateRequest {
                 uptime: Duration::ZERO,
+                now: Timestamp::EPOCH,
                 stream: StreamId(1),
                 form: StateMessage::Response {
                     join: false,

@@ -378,6 +378,17 @@ fn another_label_is_another_cluster() {
 }
 
 #[test]
+fn with_tls_a_late_response_is_not_blamed_on_udp() {
+    let mut net = Net::with_tls(2, 21);
+    net.run(s(22));
+    net.stall_open_streams();
+    net.run(s(10));
+    let log = &net.nodes[0].log;
+    assert!(log.iter().any(|event| matches!(event, Event::PeerRespondsLate { .. })), "{log:?}");
+    assert!(!log.iter().any(|event| matches!(event, Event::PeerWithoutUdp { .. })), "{log:?}");
+}
+
+#[test]
 fn with_tls_packets_travel_on_streams() {
     let mut net = Net::with_tls(3, 21);
     net.run(s(22));

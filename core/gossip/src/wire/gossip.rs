@@ -9,6 +9,7 @@ use thiserror::Error;
 use super::protobuf::{
     ProtobufError, Reader, Value, write_bytes, write_message, write_number, write_set_fixed,
 };
+use crate::time::Timestamp;
 
 /// Maximum bytes of one frame of the TLS transport. A frame holds one packet; the rest is names.
 pub const GOSSIP_FRAME_BYTES_MAX: usize = 128 << 10;
@@ -106,6 +107,25 @@ pub(crate) fn find_uptime(state: &[u8]) -> Duration {
         }
     }
     Duration::ZERO
+}
+
+/// The field of a full state that has the sender's wall clock, in nanoseconds since the epoch.
+const CLOCK: u32 = 1002;
+
+/// Appends the sender's time to a full state.
+pub(crate) fn write_clock(out: &mut Vec<u8>, now: Timestamp) {
+    write_set_fixed(out, CLOCK, now.as_nanos().cast_unsigned());
+}
+
+/// Finds the sender's time in a full state.
+pub(crate) fn find_clock(state: &[u8]) -> Option<Timestamp> {
+    let mut reader = Reader::new(state, 0);
+    while let Ok(Some(field)) = reader.field() {
+        if let (CLOCK, Value::Fixed64(nanos)) = field {
+            return Some(Timestamp::from_nanos(nanos.cast_signed()));
+        }
+    }
+    None
 }
 
 /// campana's extension of a full state for chunked transfer; the parts may hold only some records.

@@ -106,6 +106,7 @@ impl Notifier {
             }
             Decision::Skip(reason) => return Ok(Verdict::Skip(reason)),
         };
+        self.outage_gate(cx, id)?;
         // A member of a summary has passed these three, which now apply to the summary.
         if self.open[id].admission != Admission::Summarized {
             self.throttle_gate(cx, id, plan, reason)?;
@@ -255,6 +256,7 @@ impl Notifier {
             Arc::make_mut(&mut plan.notification).tick = cx.state.now.wall;
         }
         let open = &mut self.open[id];
+        open.is_belated = draft.is_belated();
         open.is_step = draft.is_escalation;
         open.no_repeat = draft.no_repeat;
         open.resolution_follows = draft.has_revived && (is_fresh || open.resolution_follows);

@@ -1,7 +1,7 @@
 //! The gates that can delay a due notification, and the news from the cluster that opens them. The
 //! gate of limits and phones is in `summary.rs`.
 
-use alloc::boxed::Box;
+use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 
 use super::{
@@ -17,7 +17,7 @@ use super::{
     stages::wait,
 };
 use crate::{
-    delivery::{Finished, Plan},
+    delivery::{Finished, Plan, Role},
     engine::{context::Context, notification_log::NotificationLog},
     id::DeliveryId,
     nflog::{self, Key, Notified},
@@ -49,6 +49,22 @@ impl Notifier {
         let now = cx.state.now.instant;
         wait::for_turn(self.position(cx), now, self.open[id].since)?;
         self.settle.after_pause(now)
+    }
+
+    /// Holds the page of resolved alerts while the log of the peers is awaited after an outage.
+    #[inline]
+    pub(super) fn outage_gate(&mut self, cx: &Context<'_>, id: DeliveryId) -> Gate {
+        let Some(cluster) = cx.cluster else { return Ok(()) };
+        if !self.open[id].is_belated || self.is_stopping {
+            return Ok(());
+        }
+        let now = cx.state.now.instant;
+        let gate = self.settle.after_outage(now, cluster);
+        if gate.is_err() {
+            // A throttle that has admitted it must go on with the firing alerts.
+            self.throttles.remove(now, id);
+        }
+        gate
     }
 
     /// Holds a notification while its service is rate limiting, or a retry while it is down.
@@ -216,6 +232,30 @@ impl Notifier {
     /// Holds all notifications for a moment after the process was paused.
     pub(in crate::engine) fn catch_up(&mut self, paused_at: Instant, now: Instant) {
         self.settle.on_pause(paused_at, now);
+    }
+
+    /// Takes a success after failures. If peers are missing, they may be reachable again too, and
+    /// may have delivered the backlog.
+    #[cold]
+    pub(super) fn on_recovery(&mut self, cx: &mut Context<'_>) {
+        let now = cx.state.now.instant;
+        let begins_wait = cx.cluster.is_some_and(|cluster| self.settle.on_recovery(now, cluster));
+        if !begins_wait || self.is_stopping {
+            return;
+        }
+        self.reports.push_back(Report::Reconnect);
+        self.deliveries.invalidate_decisions();
+        // If the outage has dropped packets, many retries are still connecting and would succeed.
+        for id in Vec::from_iter(self.deliveries.ids()) {
+            let is_belated_retry =
+                matches!(self.deliveries.role(id), Some(Role::Group | Role::Digest))
+                    && self.open[id].is_belated
+                    && self.open[id].failures > 0;
+            if is_belated_retry && self.deliveries.is_in_attempt(id) {
+                let integration = self.deliveries.plan(id).map(|plan| plan.integration.clone());
+                self.restart_delivery(cx, id, integration);
+            }
+        }
     }
 
     /// Decides again about all deliveries that wait. When a peer has left, this member may have

@@ -2,7 +2,7 @@
 //! `notification_log/positions.rs` and `relocate.rs` move them. A call that still rings is not
 //! moved at all: `engine/sender.rs` finds its integration when the receipt is polled.
 
-use alloc::vec::Vec;
+use alloc::{sync::Arc, vec::Vec};
 
 use super::{Notifier, facts::missed::has_missed_page};
 use crate::{
@@ -13,6 +13,7 @@ use crate::{
     group::KeepResolved,
     id::DeliveryId,
     nflog::Key,
+    notify::Integration,
     time::Instant,
 };
 
@@ -69,15 +70,27 @@ impl Notifier {
 
     /// Restarts a delivery whose integration has changed, or ends it if that was removed.
     fn follow_integration(&mut self, cx: &mut Context<'_>, id: DeliveryId) {
-        let now = cx.state.now;
         let plan = self.deliveries.plan(id).expect("the caller has found the delivery");
-        let key = plan.log_key.clone();
-        let integration = cx.state.config.integration(&key);
+        let integration = cx.state.config.integration(&plan.log_key);
         if integration == Some(&plan.integration) {
             return;
         }
         // If the integration has moved, the next flush sends it the resolutions.
         cx.state.groups.keep_resolved(plan.flight, KeepResolved::IntegrationChanged);
+        self.restart_delivery(cx, id, integration.cloned());
+    }
+
+    /// Cuts off the attempt of a group or a digest, and decides again. Without an `integration`,
+    /// the delivery ends.
+    pub(super) fn restart_delivery(
+        &mut self,
+        cx: &mut Context<'_>,
+        id: DeliveryId,
+        integration: Option<Arc<Integration>>,
+    ) {
+        let now = cx.state.now;
+        let plan = self.deliveries.plan(id).expect("the caller has found the delivery");
+        let key = plan.log_key.clone();
         if self.deliveries.is_in_attempt(id) {
             // The request is cut off, and may undo what a peer has sent since it began.
             let pending = cx.log.pending_alerts(&key).into();
@@ -87,7 +100,7 @@ impl Notifier {
         self.open[id].audience = None;
         self.phones.forget_missed(id);
         self.throttles.remove(now.instant, id);
-        if let Some(new_id) = self.deliveries.restart(now.instant, id, integration.cloned()) {
+        if let Some(new_id) = self.deliveries.restart(now.instant, id, integration) {
             self.open[id].failed_at = None;
             self.open.transfer(&key, key.clone(), new_id);
         }

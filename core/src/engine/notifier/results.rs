@@ -49,9 +49,9 @@ impl Notifier {
     /// Handles the end of a delivery.
     pub(super) fn finish(&mut self, cx: &mut Context<'_>, finished: &Finished) {
         let plan = &finished.plan;
-        self.end_throttling(cx, finished);
         self.phones.forget_missed(finished.id);
         let open = self.open.remove(&plan.log_key);
+        self.end_throttling(cx, finished, open.failures > 0);
         let flush_again = match finished.end {
             End::Delivered(reason) => self.on_delivered(cx, &open, finished, reason),
             End::Skipped(_) => self.on_skipped(cx, &open, finished),
@@ -76,16 +76,27 @@ impl Notifier {
         set_notifies::record(cx, open, success, || self.fallbacks.members(key));
     }
 
-    /// Takes a delivery out of the throttles. A response shows that its endpoint is up.
+    /// Takes a delivery out of the throttles. A response shows that its endpoint is up, which is a
+    /// recovery if this notification `has_failed` before, or another found the endpoint down.
     #[inline]
-    pub(super) fn end_throttling(&mut self, cx: &Context<'_>, finished: &Finished) {
+    pub(super) fn end_throttling(
+        &mut self,
+        cx: &mut Context<'_>,
+        finished: &Finished,
+        mut has_failed: bool,
+    ) {
         let now = cx.state.now.instant;
         let has_response = finished.attempts > 0
             && matches!(finished.end, End::Delivered(_) | End::Failed { is_final: true, .. });
         if has_response && !self.throttles.is_empty() {
-            self.throttles.on_response(now, finished.id, &self.target(cx, &finished.plan));
+            let target = self.target(cx, &finished.plan);
+            has_failed |= self.throttles.is_down(&target);
+            self.throttles.on_response(now, finished.id, &target);
         }
         self.throttles.remove(now, finished.id);
+        if has_failed && has_response && matches!(finished.end, End::Delivered(_)) {
+            self.on_recovery(cx);
+        }
     }
 
     /// Returns the group that has to flush again.

@@ -329,7 +329,7 @@ impl Notifier {
     #[cold]
     pub(super) fn finish_summary(&mut self, cx: &mut Context<'_>, summary: &Finished) {
         let now = cx.state.now.instant;
-        self.end_throttling(cx, summary);
+        self.end_throttling(cx, summary, summary.attempts > 1);
         let Ended { destination, attached, waiting } = self.summaries.on_finished(now, summary);
         for member in attached {
             self.finish_member(cx, summary, destination, member);

@@ -149,9 +149,12 @@ fn a_number_that_stays_rate_limited_does_not_hold_the_summary_of_another() {
     receivers.set_behaviour_for_body("pager", "Outage0", responds(429, None, 0.0));
     test.post_groups(0, "First", 1, "warning");
     test.until(60.0);
-    test.post_groups(0, "Outage", 1, "critical");
-    test.until(70.0);
+    test.set("pager", responds(429, None, 0.0));
     test.post_groups(0, "Slow", 2, "warning");
+    test.until(70.0);
+    test.post_groups(0, "Outage", 1, "critical");
+    test.until(100.0);
+    test.set("pager", responds(200, None, 0.0));
     test.until(200.0);
     let calls = test.delivered("pager");
     let has_called = |name: &str| calls.iter().any(|call| call.1.contains(name));

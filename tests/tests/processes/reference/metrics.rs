@@ -10,7 +10,7 @@ use std::{
 };
 
 use campana_core::{
-    cluster::{Oversized, Stats, Status, TlsStats},
+    cluster::{ClockOffset, Oversized, Stats, Status, TlsStats},
     metrics::{
         AlertStates, Counter, Detail, Gossip, Metrics, Process, Recorder, Suppressed, Traffic,
         scrape,
@@ -134,6 +134,7 @@ fn scrape_samples(detail: Detail) -> String {
     let mut gossip = Gossip::default();
     gossip.record_ping(&name, 0.0);
     gossip.add_state("x");
+    gossip.set_clock_offsets([(name.clone(), ClockOffset::from_seconds(0.0))]);
     let cluster = ClusterView {
         name: name.clone(),
         status: Status::Ready,

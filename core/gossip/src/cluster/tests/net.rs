@@ -231,6 +231,12 @@ impl Net {
         }
     }
 
+    /// Delays all further bytes of the open streams by a minute, as heavy packet loss does.
+    pub(super) fn stall_open_streams(&mut self) {
+        let until = self.now + s(60);
+        self.last.extend(self.ends.keys().map(|end| (*end, until)));
+    }
+
     pub(super) fn heal(&mut self) {
         self.cuts.clear();
     }

@@ -200,6 +200,12 @@ impl Throttles {
         None
     }
 
+    /// Returns whether a recent attempt has found the endpoint of a target down.
+    pub(crate) fn is_down(&self, target: &Target) -> bool {
+        let breaker = self.all.get(&Scope::Endpoint(target.endpoint));
+        breaker.is_some_and(|breaker| !breaker.failed_groups.is_empty())
+    }
+
     /// Records a success or a permanent refusal.
     pub(crate) fn on_response(&mut self, now: Instant, id: DeliveryId, target: &Target) {
         self.on_not_limited(now, id);

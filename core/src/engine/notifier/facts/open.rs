@@ -26,6 +26,8 @@ pub(crate) struct Open {
     pub(crate) flush_again: Option<GroupId>,
     /// Whether a resolved notification is overdue once this one is delivered.
     pub(crate) resolution_follows: bool,
+    /// Whether it pages only for alerts that have resolved while they were pending.
+    pub(crate) is_belated: bool,
     /// Whether it has a step of an escalation that is not delivered yet.
     pub(crate) is_step: bool,
     /// Whether it only repeats a missed message between two flushes. It then leaves resolved alerts
@@ -60,6 +62,7 @@ impl Open {
             wait: None,
             flush_again: None,
             resolution_follows: false,
+            is_belated: false,
             is_step: false,
             is_redial: false,
             no_repeat: None,

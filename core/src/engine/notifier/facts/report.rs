@@ -47,6 +47,8 @@ pub(crate) enum Report {
     TestFinished(Box<Finished>),
     /// Gossip a lease.
     GossipLease(Box<LeaseMessage>),
+    /// Dial the missing peers now.
+    Reconnect,
     /// The receiver test of a call has ended.
     Tested(CallId, Vec<IntegrationTestResult>),
 }

@@ -71,6 +71,8 @@ pub(crate) struct Draft {
     pub(crate) awaits_post: bool,
     /// Whether a resolved alert is sent as firing.
     pub(crate) has_revived: bool,
+    /// Whether the page or the repeat of an alert that still fires is due.
+    pub(crate) is_firing_due: bool,
     /// Why resolved alerts must stay in the group for a later flush, if they must.
     pub(crate) keeps_resolved: Option<KeepResolved>,
     /// Whether a firing alert is current enough to cause a repeat.
@@ -165,8 +167,12 @@ impl Rules<'_> {
             }
             draft.awaits_post |= matches!(page.evidence, Evidence::Awaited | Evidence::Stale);
             match want {
-                Want::Fire => draft.has_revived |= copy.resolved,
-                Want::Repeat => draft.may_repeat = true,
+                Want::Fire if copy.resolved => draft.has_revived = true,
+                Want::Fire => draft.is_firing_due = true,
+                Want::Repeat => {
+                    draft.may_repeat = true;
+                    draft.is_firing_due |= is_repeat_due;
+                }
                 Want::FireAfterWarmUp | Want::RepeatAfterWarmUp => {
                     draft.warm_until(state.downtime.warm_up_ends_for(&copy.alert));
                 }
@@ -395,6 +401,11 @@ impl Rules<'_> {
 }
 
 impl Draft {
+    /// Returns whether it pages, but only for alerts that have resolved while they were pending.
+    pub(crate) const fn is_belated(&self) -> bool {
+        self.has_revived && !self.is_firing_due && self.audience.is_none()
+    }
+
     pub(crate) fn warm_until(&mut self, at: Instant) {
         self.warms_until = earliest(self.warms_until, Some(at));
     }

@@ -1,8 +1,10 @@
 //! The settle stage: nothing is sent before the silences and the log of the peers have arrived.
+//! That applies after a start, after a pause and, to the pages of resolved alerts, after an outage.
 
 use core::time::Duration;
 
 use crate::{
+    cluster::Cluster,
     engine::notifier::facts::verdict::{Gate, Wait},
     time::Instant,
 };
@@ -11,6 +13,13 @@ use crate::{
 /// a few round trips; if it takes longer, the member notifies.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(1);
 
+/// How long the pages of resolved alerts wait for the log of missing peers after an outage. It
+/// covers one regular reconnect, in case the first attempt fails.
+const RETURN_WAIT: Duration = Duration::from_secs(15);
+
+/// How often such a page checks whether the log has arrived.
+const RETURN_RECHECK: Duration = Duration::from_secs(1);
+
 /// Whether this member has the state of its peers.
 #[derive(Debug)]
 pub(crate) struct Settle {
@@ -18,12 +27,14 @@ pub(crate) struct Settle {
     ready_at: Option<Instant>,
     /// The end of the wait for the peers' log entries after the last pause.
     catches_up_until: Instant,
+    /// When a receiver last recovered while peers were missing. A restart forgets it.
+    recovered_at: Option<Instant>,
 }
 
 impl Settle {
     /// Returns the state of a server that has no peers to wait for.
     pub(crate) fn new(now: Instant) -> Self {
-        Self { ready_at: Some(now), catches_up_until: Instant::default() }
+        Self { ready_at: Some(now), catches_up_until: Instant::default(), recovered_at: None }
     }
 
     pub(crate) const fn ready_at(&self) -> Option<Instant> {
@@ -44,6 +55,31 @@ impl Settle {
     pub(crate) fn on_pause(&mut self, paused_at: Instant, now: Instant) {
         if paused_at >= self.catches_up_until {
             self.catches_up_until = now + CATCH_UP_WAIT;
+        }
+    }
+
+    /// Takes the recovery of a receiver, and returns whether that begins the wait for the log of
+    /// missing peers. This member may have been cut off from both.
+    ///
+    /// There is one wait per loss of a member. Otherwise a flaky receiver would delay pages again
+    /// and again while a peer is down for good.
+    pub(crate) fn on_recovery(&mut self, now: Instant, cluster: &Cluster) -> bool {
+        let is_new_outage =
+            self.recovered_at.is_none_or(|at| cluster.last_loss() > Some(at + RETURN_WAIT));
+        let begins = is_new_outage && cluster.lacks_peer_state();
+        if begins {
+            self.recovered_at = Some(now);
+        }
+        begins
+    }
+
+    /// Holds a page whose alerts have all resolved, which missing peers have probably delivered.
+    pub(crate) fn after_outage(&self, now: Instant, cluster: &Cluster) -> Gate {
+        match self.recovered_at.map(|at| at + RETURN_WAIT) {
+            Some(until) if now < until && cluster.lacks_peer_state() => {
+                Err(Wait::ClusterSync.until(until.min(now + RETURN_RECHECK)))
+            }
+            _ => Ok(()),
         }
     }
 

@@ -1,0 +1,108 @@
+//! The addresses of this host, in the order in which a cluster member prefers to advertise them.
+
+use std::{
+    fs,
+    net::{IpAddr, UdpSocket},
+};
+
+use campana_core::cluster::{self, local_addresses};
+use if_addrs::IfAddr;
+
+/// The prefixes of the bridges of container engines. Every host has the same addresses on them.
+const CONTAINER_BRIDGES: [&str; 7] = ["docker", "br-", "cni", "podman", "virbr", "lxcbr", "lxdbr"];
+
+/// An address of a network interface that is up.
+struct Link {
+    interface: String,
+    address: IpAddr,
+    prefix_length: u8,
+}
+
+/// Returns the addresses to choose from. The other interfaces count only if the default routes have
+/// no address that may be advertised. Sends no packets.
+pub(crate) fn own_addresses(allows_public: bool) -> Vec<IpAddr> {
+    let mut addresses = default_sources();
+    if addresses.is_empty() {
+        addresses = routed_locally();
+    }
+    let (private, public) = cluster::own_addresses(addresses.iter().copied());
+    if private.is_none() && !(allows_public && public.is_some()) {
+        match links() {
+            Some(links) => addresses.extend(by_preference(links, &addresses)),
+            None => addresses.extend(routed_locally()),
+        }
+    }
+    addresses
+}
+
+/// Returns the source addresses of the default routes.
+fn default_sources() -> Vec<IpAddr> {
+    // Addresses reserved for documentation, which use the default route.
+    let probes = [("0.0.0.0:0", "198.51.100.1:9"), ("[::]:0", "[2001:db8::1]:9")];
+    let sources = probes.into_iter().filter_map(|(from, to)| {
+        let socket = UdpSocket::bind(from).ok()?;
+        socket.connect(to).ok()?;
+        Some(socket.local_addr().ok()?.ip())
+    });
+    sources.collect()
+}
+
+/// Returns the IPv4 addresses in Linux's routing table.
+fn routed_locally() -> Vec<IpAddr> {
+    local_addresses(&fs::read_to_string("/proc/net/fib_trie").unwrap_or_default()).collect()
+}
+
+/// Lists the interfaces, unless a sandbox forbids netlink sockets.
+fn links() -> Option<Vec<Link>> {
+    let interfaces = if_addrs::get_if_addrs().ok()?.into_iter();
+    let links = interfaces.filter(if_addrs::Interface::is_oper_up).map(|interface| Link {
+        address: interface.ip(),
+        prefix_length: match interface.addr {
+            IfAddr::V4(address) => address.prefixlen,
+            IfAddr::V6(address) => address.prefixlen,
+        },
+        interface: interface.name,
+    });
+    Some(links.collect())
+}
+
+/// Sorts addresses as Alertmanager does: those on the interface of a default route, then IPv4, then
+/// the larger networks. Unlike there, container bridges come last.
+fn by_preference(mut links: Vec<Link>, default_sources: &[IpAddr]) -> Vec<IpAddr> {
+    let with_default = links.iter().filter(|link| default_sources.contains(&link.address));
+    let with_default = Vec::from_iter(with_default.map(|link| link.interface.clone()));
+    links.sort_by_key(|Link { interface, address, prefix_length }| {
+        let is_bridge = CONTAINER_BRIDGES.iter().any(|prefix| interface.starts_with(prefix));
+        (!with_default.contains(interface), is_bridge, address.is_ipv6(), *prefix_length)
+    });
+    links.into_iter().map(|link| link.address).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_private_address_is_chosen_as_by_alertmanager_but_not_on_a_bridge() {
+        let public = "203.0.113.1".parse().expect("an address");
+        for (others, expected) in [
+            ("lan fd00::1 64, lan 10.0.0.1 24", "10.0.0.1"),
+            ("lan 192.168.0.1 24, san 10.0.0.1 16", "10.0.0.1"),
+            ("lan 10.0.0.1 16, wan 192.168.0.1 24", "192.168.0.1"),
+            ("docker0 172.17.0.1 16, lan 10.0.0.1 24", "10.0.0.1"),
+            ("docker0 172.17.0.1 16, lan fd00::1 64", "fd00::1"),
+        ] {
+            let links = format!("lo 127.0.0.1 8, wan {public} 24, {others}");
+            let links = links.split(", ").map(|link| {
+                let words = Vec::from_iter(link.split(' '));
+                Link {
+                    interface: words[0].into(),
+                    address: words[1].parse().expect("an address"),
+                    prefix_length: words[2].parse().expect("a number"),
+                }
+            });
+            let (private, _) = cluster::own_addresses(by_preference(links.collect(), &[public]));
+            assert_eq!(private, expected.parse().ok(), "{others}");
+        }
+    }
+}

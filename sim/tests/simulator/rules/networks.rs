@@ -1,0 +1,179 @@
+//! A cluster on a faulty network: a site that returns, a firewall for TCP, and wrong clocks.
+
+use std::time::Duration;
+
+use campana_sim::Behaviour;
+
+use super::{DAY, HOUR, Test, config, responds};
+
+const INCIDENTS: usize = 10;
+
+impl Test {
+    /// Sets how the pager responds to the first member.
+    fn set_uplink(&mut self, behaviour: Behaviour) {
+        let host = self.fleet.host(0);
+        self.fleet.world.receivers_mut().set_behaviour_for_host(host, "pager", Some(behaviour));
+    }
+
+    /// Returns the seconds at which the first member has delivered a page that contains `name`.
+    fn pages_of_first(&self, name: &str) -> Vec<u64> {
+        let all = self.fleet.notifications("pager");
+        let own = all.iter().filter(|notification| notification.from == self.fleet.host(0));
+        let pages = own.map(|notification| self.describe(notification));
+        pages.filter(|(_, text)| text.contains(&format!("+{name}"))).map(|(at, _)| at).collect()
+    }
+
+    /// Cuts off the first member at a second, and lets incidents begin and end without it.
+    fn lose_site(&mut self, second: f64, prefix: &str, uplink: Behaviour) {
+        self.until(second);
+        self.fleet.cut(&[0]);
+        self.set_uplink(uplink);
+        for (at, ends) in [(second + 30.0, DAY), (second + 60.0, second + 60.0)] {
+            for number in 0..INCIDENTS {
+                self.post_at(at, &format!("{prefix}{number}/a"), second + 30.0, ends);
+            }
+        }
+    }
+
+    /// Returns the messages of a member's log that contain a text.
+    fn logged(&self, member: usize, text: &str) -> Vec<String> {
+        let events = self.fleet.world.log(self.fleet.host(member)).iter();
+        events.map(|(_, event)| format!("{event:?}")).filter(|line| line.contains(text)).collect()
+    }
+}
+
+#[test]
+fn a_site_that_returns_does_not_replay_its_backlog() {
+    for members in [2, 3] {
+        for gossip_lag in [0.0, 3.0] {
+            let mut test = Test::new(members, &config("group_interval: 30s", ""), &[]);
+            for (begins, prefix) in [(0.0, "First"), (604.0, "Second")] {
+                test.lose_site(begins, prefix, responds(503, None, 0.0));
+                test.until(begins + 201.0);
+                test.set_uplink(responds(200, None, 0.0));
+                test.until(begins + 201.0 + gossip_lag);
+                test.fleet.world.network.heal();
+                test.until(begins + 600.0);
+                let stale = test.pages_of_first(prefix);
+                assert!(stale.len() <= 1, "{members}, {gossip_lag}, {prefix}: {stale:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn only_resolved_pages_wait_for_missing_peers_and_only_once() {
+    let mut test = Test::new(2, &config("group_interval: 30s", ""), &[]);
+    test.kill(1);
+    test.lose_site(0.0, "Over", responds(503, None, 0.0));
+    for number in 0..INCIDENTS {
+        test.post_at(70.0, &format!("Firing{number}/a"), 70.0, DAY);
+    }
+    test.until(200.0);
+    test.set_uplink(responds(200, None, 0.0));
+    test.until(300.0);
+    let (firing, over) = (test.pages_of_first("Firing"), test.pages_of_first("Over"));
+    assert!(firing.len() == INCIDENTS && firing.iter().all(|at| *at <= 203), "{firing:?}");
+    assert!(
+        over.len() == INCIDENTS && over[1..].iter().all(|at| (215..=218).contains(at)),
+        "{over:?}"
+    );
+
+    test.lose_site(300.0, "Again", responds(503, None, 0.0));
+    test.until(500.0);
+    test.set_uplink(responds(200, None, 0.0));
+    test.until(600.0);
+    let again = test.pages_of_first("Again");
+    assert!(again.len() == INCIDENTS && again.iter().all(|at| *at <= 503), "{again:?}");
+}
+
+#[test]
+fn a_server_without_peers_sends_its_backlog_at_once() {
+    let mut test = Test::new(1, &config("group_interval: 30s", ""), &[]);
+    test.lose_site(0.0, "Over", responds(503, None, 0.0));
+    test.until(200.0);
+    test.set_uplink(responds(200, None, 0.0));
+    test.until(203.0);
+    assert_eq!(test.pages_of_first("Over").len(), INCIDENTS);
+}
+
+#[test]
+fn a_burst_is_deduplicated_without_tcp() {
+    for (members, groups) in [(2, 40), (3, 40), (3, 1000)] {
+        let mut test = Test::new(members, &config("", ""), &[]);
+        test.fleet.world.network.drops_streams = true;
+        for (second, prefix) in [(0.0, "First"), (100.0, "Second")] {
+            test.until(second);
+            for member in 0..members as usize {
+                test.post_groups(member, prefix, groups, "warning");
+            }
+        }
+        test.until(200.0);
+        assert_eq!(test.alerts("pager").len(), 2 * groups, "{members} members");
+    }
+}
+
+#[test]
+fn a_silence_that_is_expired_at_a_fast_clock_ends_everywhere() {
+    // By the fast clock, the short silence has ended already.
+    for (ahead, lasts) in [(180, DAY), (7200, DAY), (7200, HOUR)] {
+        let mut test = Test::new(3, &config("", ""), &[]);
+        let fast = test.fleet.host(2);
+        test.fleet.world.clock_mut(fast).forward(Duration::from_secs(ahead));
+        let silence = test.fleet.silence(0, "A", lasts).expect("it is valid");
+        test.post_at(5.0, "A/a", 5.0, HOUR);
+        test.until(60.0);
+        let muted = test.alerts("pager");
+        test.fleet.expire(2, &silence).expect("it is known");
+        test.until(90.0);
+        assert_eq!((muted.len(), test.alerts("pager").len()), (0, 1), "{ahead}, {lasts}");
+        let status = test.get(&format!("/api/v2/silence/{silence}"));
+        assert!(status.contains(r#""state":"expired""#), "{status}");
+        test.until(200.0);
+        let versions = test.fleet.hosts().iter().map(|host| {
+            let node = test.fleet.world.node(*host).expect("it runs");
+            node.snapshot().view().silences.get(&silence).map(|own| own.ends_at)
+        });
+        let versions = Vec::from_iter(versions);
+        assert!(versions.windows(2).all(|pair| pair[0] == pair[1]), "{versions:?}");
+    }
+}
+
+#[test]
+fn a_wrong_clock_is_reported_once_and_until_it_is_right() {
+    const GAUGE: &str = "campana_cluster_clock_offset_seconds{";
+    let offset = |test: &mut Test| {
+        let metrics = test.get("/metrics");
+        let line = metrics.lines().find(|line| line.starts_with(GAUGE)).expect("it is measured");
+        line.rsplit(' ').next().and_then(|value| value.parse::<f64>().ok()).expect("a number")
+    };
+    let mut test = Test::new(2, &config("", ""), &[]);
+    let peer = test.fleet.host(1);
+    test.fleet.world.clock_mut(peer).forward(Duration::from_secs(25));
+    test.until(200.0);
+    assert!((offset(&mut test) - 25.0).abs() < 1.0);
+    assert_eq!(test.logged(0, "PeerClock"), [""; 0]);
+
+    test.fleet.world.clock_mut(peer).back(Duration::from_secs(145));
+    test.until(1200.0);
+    assert!((offset(&mut test) + 120.0).abs() < 1.0);
+    assert!(test.get("/status").contains("clock is 2 minutes behind"));
+    assert_eq!([0, 1].map(|member| test.logged(member, "PeerClockDiffers").len()), [1, 1]);
+
+    test.fleet.world.clock_mut(peer).forward(Duration::from_secs(120));
+    test.until(1400.0);
+    assert!(!test.get("/status").contains("clock is"));
+    assert_eq!(test.logged(0, "PeerClockAgrees").len(), 1);
+}
+
+#[test]
+fn a_member_that_is_lost_and_returns_is_logged_once_each() {
+    let mut test = Test::new(3, &config("", ""), &[]);
+    let count = |test: &Test| ["MemberFailed", "MemberReturned"].map(|it| test.logged(0, it).len());
+    test.fleet.cut(&[2]);
+    test.until(1200.0);
+    assert_eq!(count(&test), [1, 0]);
+    test.fleet.world.network.heal();
+    test.until(2400.0);
+    assert_eq!(count(&test), [1, 1]);
+}
