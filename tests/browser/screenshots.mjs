@@ -1,14 +1,14 @@
-// Takes the screenshots in docs/, from a server that it starts and fills with the load of kubernetes.mjs.
+// Takes the screenshots in docs/, from a server that it starts and fills with the demo or with kubernetes.mjs.
 //
-//     node tests/browser/screenshots.mjs target/debug/campana [alerts] [alert] [history] [on-call] [firing]
+//     node tests/browser/screenshots.mjs target/debug/campana [demo] [alerts] [alert] [history] [on-call] [firing]
 //
 // Without names it takes all of them. CAMPANA_CHROMIUM overrides the browser.
 
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -23,6 +23,17 @@ const FILES = {
 };
 
 const SHOTS = {
+  demo: {
+    look: "light",
+    height: 746,
+    files: {},
+    seed: (url) => {
+      execFileSync(join(dirname(binary), "campanactl"), ["demo", `--alertmanager.url=${url}`]);
+      // The first notifications are sent.
+      return sleep(40000);
+    },
+    prepare: (page, url) => page.goto(url + "/"),
+  },
   alerts: {
     look: "light",
     height: 838,
@@ -96,14 +107,14 @@ async function withServer(binary, files, work) {
 const [binary, ...chosen] = process.argv.slice(2);
 assert.ok(
   binary && chosen.every((name) => name in SHOTS),
-  "usage: screenshots.mjs BINARY [alerts] [alert] [history] [on-call] [firing]",
+  "usage: screenshots.mjs BINARY [demo] [alerts] [alert] [history] [on-call] [firing]",
 );
 
 const { browser, close } = await launch(process.env.CAMPANA_CHROMIUM ?? "/usr/bin/chromium-headless-shell");
 try {
   for (const name of chosen.length ? chosen : Object.keys(SHOTS)) {
-    const { look, height, prepare, seed = seedKubernetes } = SHOTS[name];
-    await withServer(binary, FILES, async (url) => {
+    const { look, height, prepare, files = FILES, seed = seedKubernetes } = SHOTS[name];
+    await withServer(binary, files, async (url) => {
       await seed(url);
       const tab = await open({ browser, look: LOOKS[look] }, { height, timezoneId: "UTC" });
       await prepare(tab.page, url);

@@ -20,6 +20,7 @@ use campana_tests::{
     sink::Sink,
 };
 
+mod outputs;
 mod senders;
 mod served;
 mod timelines;
