@@ -4,6 +4,7 @@
 //! [`Table`] is the read side, which readers share. The cost of a lookup depends on the number of
 //! silences that match the alert, not on their total.
 
+mod clocks;
 mod ended;
 mod set;
 mod size;

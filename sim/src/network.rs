@@ -67,6 +67,8 @@ pub struct Network {
     pub names_fail: bool,
     /// Whether a firewall drops the streams between all hosts, and passes their packets.
     pub drops_streams: bool,
+    /// The size above which packets between hosts are lost.
+    pub packet_bytes_max: usize,
     faults: BTreeMap<FaultId, Fault>,
     count: u64,
     rng: SimRng,
@@ -79,6 +81,7 @@ impl Network {
             link: Link::default(),
             names_fail: false,
             drops_streams: false,
+            packet_bytes_max: usize::MAX,
             faults: BTreeMap::new(),
             count: 0,
             rng: SimRng::new(seed, 1),

@@ -484,8 +484,9 @@ impl Cluster {
     pub fn lacks_peer_state(&self) -> bool {
         let is_fetching = |exchange: &Exchange| {
             matches!(exchange.kind, Kind::Sync(SyncReason::Reconnect | SyncReason::Return))
+                && self.local.member_at(exchange.peer).is_some()
         };
-        self.dialer.failed() > 0
+        self.dialer.missing_peers().next().is_some()
             || !self.transfers.has_state()
             || self.streams.exchanges.values().any(is_fetching)
     }
@@ -607,12 +608,12 @@ impl Cluster {
 
     /// Returns how many peers failed, left or were never reached, and are still tried.
     pub fn failed_peers(&self) -> usize {
-        self.dialer.failed()
+        self.dialer.missing_peers().count()
     }
 
     /// Returns the addresses of the [failed peers](Self::failed_peers).
     pub fn failed_addresses(&self) -> Vec<SocketAddr> {
-        self.dialer.failed_addresses()
+        self.dialer.missing_peers().map(|peer| peer.address).collect()
     }
 
     /// Returns the [failed peers](Self::failed_peers).
@@ -895,6 +896,13 @@ impl Cluster {
         if matches!(exchange.kind, Kind::Pipe) {
             self.streams.pipes.back_off_pipe(now, peer);
         }
+        let carries_state = matches!(exchange.kind, Kind::Sync(_) | Kind::Records(_));
+        if carries_state
+            && matches!(result, Err(ExchangeError::Timeout))
+            && self.local.member_at(peer).is_some()
+        {
+            self.gossip.on_stream_timeout(now);
+        }
         match (exchange.kind, result) {
             (Kind::Pipe | Kind::Ping(..), _) => {}
             (Kind::Framed(_) | Kind::Served | Kind::Responding(_), Ok(())) => {}
@@ -910,6 +918,7 @@ impl Cluster {
                 let dial = Dial { to: peer, reason };
                 self.local.continuity.has_response |=
                     result.is_ok() && exchange.began >= self.local.continuity.resumed_at;
+                self.dialer.on_exchange(peer, result.is_ok());
                 self.peers.end_sync(&mut self.local, &mut self.rejoin, dial, result);
                 self.check_joined(now);
                 self.dialer.start_dials(&mut self.local, &mut self.streams, now);

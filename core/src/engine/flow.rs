@@ -1316,18 +1316,13 @@ impl Engine {
     fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) -> bool {
         let id = silence.id.clone();
         let is_ignored = silence.is_for_some_receivers();
-        let is_new = self.state.merge_silence(now.wall, silence);
+        let is_new = self.state.merge_peer_silence(now.wall, silence);
         if is_new {
-            let is_corrected = self.state.follow_silence_expiry(now.wall, &id);
             if let Some(silence) = self.state.silences().table().get(&id.0) {
                 self.dispatcher.track_peer_silence(now.instant, silence);
             }
             self.storage.note_silence(now.instant, self.state.silences(), &id);
-            if is_corrected {
-                self.broadcast_silence(now, &id);
-            } else {
-                self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
-            }
+            self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
             self.report(now, &Observation::SilenceMerged(&id));
             if is_ignored {
                 self.warn_ignored(&id);

@@ -76,6 +76,8 @@ pub(super) struct NotificationLog {
     departed: Sorted<Key, Departed>,
     absent: BTreeMap<Key, Absent>,
     refired: Refired,
+    /// Since when an entry has deferred recipients that this member's integration lacks.
+    foreign_since: BTreeMap<Key, Timestamp>,
 }
 
 /// The unconfirmed alerts of an entry that are not in its group, and since when that is known.
@@ -154,6 +156,7 @@ impl NotificationLog {
             departed: Sorted::default(),
             absent: BTreeMap::new(),
             refired: Refired::default(),
+            foreign_since: BTreeMap::new(),
             entries,
             ledger: Ledger::default(),
             retention,
@@ -403,8 +406,9 @@ impl NotificationLog {
     /// they were sent. An alert that returns with its old start was only resolved by one of its
     /// senders, and stays delivered.
     ///
-    /// Departures are not stored. If an alert was sent before this run, any firing counts that has
-    /// started after the last flush of the earlier run.
+    /// Departures are not stored. If an earlier run knew that an alert was sent, any firing counts
+    /// that has started after its last flush. With an empty disk, a later start may only be that of
+    /// the first post to this member.
     pub(super) fn reopen_new_firings(
         &mut self,
         now: Timestamp,
@@ -416,8 +420,9 @@ impl NotificationLog {
         let Some(entry) = self.get(key) else { return };
         let is_new_firing = |copy: &&NotificationAlert| {
             let sent_at = entry.sent_at(copy.hash);
+            let was_sent_in_earlier_run = !downtime.is_empty() && sent_at <= downtime.start;
             let may_have_departed =
-                sent_at < downtime.end && firing::started_after(&copy.alert, last_flush_at);
+                was_sent_in_earlier_run && firing::started_after(&copy.alert, last_flush_at);
             entry.fires(copy.hash)
                 && firing::started_after(&copy.alert, sent_at)
                 && (may_have_departed || self.has_departed(key, copy.hash))
@@ -670,6 +675,9 @@ impl NotificationLog {
                 let entry = self.entries.notified(key);
                 absent.retain(|hash, _| entry.is_some_and(|entry| entry.is_unconfirmed(*hash)));
                 !absent.is_empty()
+            });
+            self.foreign_since.retain(|key, _| {
+                self.entries.notified(key).is_some_and(|entry| !entry.notes().deferred.is_empty())
             });
             // A reload removes groups without closing them.
             self.departed.retain_some(None, usize::MAX, |key, _| {

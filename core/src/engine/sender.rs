@@ -97,16 +97,13 @@ fn current_index(config: &Config, message: &Message) -> u32 {
 
 /// Returns `None` if an integration cannot be the sender of a message.
 fn compare(integration: &Integration, message: &Message) -> Option<Match> {
-    let is_phone = numbers(integration).next().is_some();
     let has_number = has_number(integration, message);
     let has_origin = has_origin(integration, message);
     let has_position = integration.index == message.key.index;
     let has_all_numbers = has_number
         && message.copies.iter().all(|copy| may_have_sent(integration, &copy.to, &copy.id));
-    // A phone integration without any of the numbers is the sender only if they were edited in
-    // place. Otherwise the missed call of a removed integration would ring somebody else.
-    let is_possible =
-        if is_phone { has_number || (has_origin && has_position) } else { has_origin };
+    // Its numbers or its account may have been edited, but with both it is somebody else's phone.
+    let is_possible = has_number || has_origin;
     let criteria = [has_all_numbers, has_number, has_origin, has_position];
     let count = criteria.into_iter().map(u8::from).sum();
     is_possible.then_some(Match { count, has_all_numbers, has_number, has_origin, has_position })

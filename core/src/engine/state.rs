@@ -210,8 +210,8 @@ impl State {
         self.silences.confirm_end(now, &id.0)
     }
 
-    pub(super) fn follow_silence_expiry(&mut self, now: Timestamp, id: &silence::Id) -> bool {
-        self.silences.follow_expiry(now, &id.0)
+    pub(super) fn merge_peer_silence(&mut self, now: Timestamp, silence: Silence) -> bool {
+        self.silences.merge_from_peer(now, silence)
     }
 
     /// Takes a silence that has reached its end out of the index.

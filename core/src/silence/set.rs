@@ -7,19 +7,13 @@ use thiserror::Error;
 use uuid::Uuid;
 
 use super::{
-    Counts, Draft, Id, Silence, State, Table, size::wire_size, tiers::Compaction, wire::OTHERS,
+    Counts, Draft, Id, Silence, State, Table, clocks, size::wire_size, tiers::Compaction,
+    wire::OTHERS,
 };
 use crate::{
     label::{self, Matcher, Matchers, quote::quote},
     time::Timestamp,
 };
-
-/// How long after its end an expired silence is written. An expiry sets both times to the present.
-const EXPIRY_WRITE_TIME: Duration = Duration::from_secs(1);
-
-/// How far in the future a peer's expiry is left as it is. An edit expires a silence and starts
-/// another at that time, and to end the first one earlier leaves a gap in which its alerts page.
-const EXPIRY_AHEAD_MAX: Duration = Duration::from_secs(30);
 
 /// Limits on the silences that users create; they do not apply to silences from peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -238,15 +232,12 @@ impl Silences {
         true
     }
 
-    /// Expires a stored silence now if somebody has expired it at a peer whose clock is ahead.
-    /// Returns whether it did. The new version wins everywhere, so that all members agree again.
-    pub(crate) fn follow_expiry(&mut self, now: Timestamp, id: &str) -> bool {
-        let is_expired_ahead = |silence: &&Arc<Silence>| {
-            let write_time = silence.ends_at..silence.ends_at + EXPIRY_WRITE_TIME;
-            write_time.contains(&silence.updated_at) && silence.ends_at > now + EXPIRY_AHEAD_MAX
-        };
-        let silence = self.table.get(id).filter(is_expired_ahead).cloned();
-        silence.is_some_and(|silence| self.end(now, &silence))
+    /// As [`merge`](Self::merge), but an expiry at a peer with a faster clock applies at once.
+    pub(crate) fn merge_from_peer(&mut self, now: Timestamp, silence: Silence) -> bool {
+        match clocks::version_to_store(now, self.table.get(&silence.id.0), silence) {
+            Some(silence) => self.merge(now, silence),
+            None => false,
+        }
     }
 
     /// Stores a peer's version of a silence if it is within the retention and wins over the stored

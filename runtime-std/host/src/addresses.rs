@@ -8,14 +8,29 @@ use std::{
 use campana_core::cluster::{self, local_addresses};
 use if_addrs::IfAddr;
 
-/// The prefixes of the bridges of container engines. Every host has the same addresses on them.
-const CONTAINER_BRIDGES: [&str; 7] = ["docker", "br-", "cni", "podman", "virbr", "lxcbr", "lxdbr"];
+/// The prefixes of the bridges of container engines. Most hosts have the same addresses on them.
+const CONTAINER_BRIDGES: [&str; 6] = ["docker", "cni", "podman", "virbr", "lxcbr", "lxdbr"];
 
-/// An address of a network interface that is up.
+/// An address of a network interface.
 struct Link {
     interface: String,
     address: IpAddr,
     prefix_length: u8,
+    has_carrier: bool,
+}
+
+impl Link {
+    fn is_container_bridge(&self) -> bool {
+        // Docker names a network's bridge after its ID. `br-lan` is an ordinary link.
+        let id = self.interface.strip_prefix("br-").unwrap_or_default();
+        (id.len() == 12 && id.bytes().all(|byte| byte.is_ascii_hexdigit()))
+            || CONTAINER_BRIDGES.iter().any(|prefix| self.interface.starts_with(prefix))
+    }
+}
+
+/// Returns whether an address of this host is on the bridge of a container engine.
+pub(crate) fn is_on_container_bridge(address: IpAddr) -> bool {
+    links().into_iter().flatten().any(|link| link.address == address && link.is_container_bridge())
 }
 
 /// Returns the addresses to choose from. The other interfaces count only if the default routes have
@@ -55,7 +70,8 @@ fn routed_locally() -> Vec<IpAddr> {
 /// Lists the interfaces, unless a sandbox forbids netlink sockets.
 fn links() -> Option<Vec<Link>> {
     let interfaces = if_addrs::get_if_addrs().ok()?.into_iter();
-    let links = interfaces.filter(if_addrs::Interface::is_oper_up).map(|interface| Link {
+    let links = interfaces.map(|interface| Link {
+        has_carrier: interface.is_oper_up(),
         address: interface.ip(),
         prefix_length: match interface.addr {
             IfAddr::V4(address) => address.prefixlen,
@@ -67,13 +83,14 @@ fn links() -> Option<Vec<Link>> {
 }
 
 /// Sorts addresses as Alertmanager does: those on the interface of a default route, then IPv4, then
-/// the larger networks. Unlike there, container bridges come last.
+/// the larger networks. Unlike there, links without a carrier and container bridges come last.
 fn by_preference(mut links: Vec<Link>, default_sources: &[IpAddr]) -> Vec<IpAddr> {
     let with_default = links.iter().filter(|link| default_sources.contains(&link.address));
     let with_default = Vec::from_iter(with_default.map(|link| link.interface.clone()));
-    links.sort_by_key(|Link { interface, address, prefix_length }| {
-        let is_bridge = CONTAINER_BRIDGES.iter().any(|prefix| interface.starts_with(prefix));
-        (!with_default.contains(interface), is_bridge, address.is_ipv6(), *prefix_length)
+    links.sort_by_key(|link| {
+        let is_other_interface = !with_default.contains(&link.interface);
+        let is_doubtful = (link.is_container_bridge(), !link.has_carrier);
+        (is_other_interface, is_doubtful, link.address.is_ipv6(), link.prefix_length)
     });
     links.into_iter().map(|link| link.address).collect()
 }
@@ -90,6 +107,9 @@ mod tests {
             ("lan 192.168.0.1 24, san 10.0.0.1 16", "10.0.0.1"),
             ("lan 10.0.0.1 16, wan 192.168.0.1 24", "192.168.0.1"),
             ("docker0 172.17.0.1 16, lan 10.0.0.1 24", "10.0.0.1"),
+            ("br-0123456789ab 172.18.0.1 16, br-lan 10.0.0.1 24", "10.0.0.1"),
+            ("unplugged 10.1.0.1 16, lan 10.0.0.1 24", "10.0.0.1"),
+            ("docker0 172.17.0.1 16, unplugged 10.1.0.1 24", "10.1.0.1"),
             ("docker0 172.17.0.1 16, lan fd00::1 64", "fd00::1"),
         ] {
             let links = format!("lo 127.0.0.1 8, wan {public} 24, {others}");
@@ -99,6 +119,7 @@ mod tests {
                     interface: words[0].into(),
                     address: words[1].parse().expect("an address"),
                     prefix_length: words[2].parse().expect("a number"),
+                    has_carrier: words[0] != "unplugged",
                 }
             });
             let (private, _) = cluster::own_addresses(by_preference(links.collect(), &[public]));

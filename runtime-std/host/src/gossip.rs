@@ -21,7 +21,7 @@ use rustls::{ClientConfig, ServerConfig, pki_types::ServerName};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::{
-    addresses::own_addresses,
+    addresses::{is_on_container_bridge, own_addresses},
     files, listen,
     log::Log,
     trust::{self, system::TLS_RELOAD_INTERVAL},
@@ -93,6 +93,14 @@ pub fn open(log: &Log, options: &Settings) -> Result<Option<(Sockets, cluster::S
     let (settings, event) =
         gossip_start(options, canonical(bound), own).map_err(|err| failed(address, err))?;
     event.iter().for_each(|event| log.write(event));
+    let is_discovered =
+        bound.ip().is_unspecified() && options.cluster().advertise_address.is_none();
+    if is_discovered
+        && !settings.peers.is_empty()
+        && is_on_container_bridge(settings.advertise.ip())
+    {
+        log.write(&Event::AdvertiseOnBridge { address: settings.advertise.to_string() });
+    }
     Ok(Some((sockets, settings)))
 }
 

@@ -28,7 +28,9 @@ impl World {
         sender.packets += 1;
         sender.gossip_bytes += bytes.len() as u64;
         let Some(to) = host_at(to).filter(|to| (to.0 as usize) < self.hosts.len()) else { return };
-        self.carry_packet(from, to, bytes);
+        if bytes.len() <= self.network.packet_bytes_max {
+            self.carry_packet(from, to, bytes);
+        }
     }
 
     pub(super) fn carry_packet(&mut self, from: HostId, to: HostId, bytes: Vec<u8>) {

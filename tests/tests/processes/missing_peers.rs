@@ -13,6 +13,7 @@ use serde_json::json;
 
 campana_tests::on_both! {
     a_lost_member_is_named,
+    another_address_of_a_member_is_not_missing,
 }
 
 fn text(member: &Member, path: &str) -> String {
@@ -43,6 +44,15 @@ fn a_lost_member_is_named(executable: &Path) {
     symlink(built_program("campanactl"), &amtool).expect("the directory is writable");
     let output = Command::new(amtool).args(arguments).output().expect("it runs");
     assert_eq!(String::from_utf8_lossy(&output.stdout), members);
+}
+
+fn another_address_of_a_member_is_not_missing(executable: &Path) {
+    // As behind NAT, it responds at another address than the one that it advertises.
+    let advertised = format!("--cluster.advertise-address={}", free_address());
+    let peer = Member::start(executable, "b", &[], &[&advertised]);
+    let member = Member::start(executable, "a", &[&peer], &[]);
+    member.program.wait_lines(&["peer joined", "peer=b"]);
+    assert!(!text(&member, "/status").contains(&peer.gossip.to_string()));
 }
 
 /// A firewall that drops packets lets every connection time out. So does a port that never accepts.

@@ -494,6 +494,10 @@ events! {
     /// A member that had failed or left is back, or another one has its address.
     MemberReturned { peer: Arc<str>, address: String }
         => Info, "cluster", "A cluster member is back";
+    /// The only private address of the host is that of a container engine.
+    AdvertiseOnBridge { address: String }
+        => Warn, "cluster", "This instance advertises the address of a container bridge. If its \
+            peers are on other hosts, set --cluster.advertise-address";
     /// With TLS, a probe got its response only on a new connection.
     PeerRespondsLate { peer: Arc<str>, address: String }
         => Warn, "cluster", "Peer responds late; the network may be slow or lose packets";

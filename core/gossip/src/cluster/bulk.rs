@@ -41,7 +41,7 @@ const COPY_PACKETS_PER_TICK: usize = 20;
 
 /// The bytes of records up to which such a packet is filled. It leaves room for tunnels, because a
 /// path that drops large packets is one reason why streams stall.
-const COPY_PACKET_BYTES: usize = 1000;
+pub(super) const SMALL_PACKET_BYTES: usize = 1000;
 
 /// The size charged per record in addition to its bytes, so that many small records are bounded
 /// too.
@@ -327,7 +327,7 @@ fn fill<'a>(
         if let Some((_, bytes)) = record.as_ref().filter(|(_, bytes)| bytes.len() <= room) {
             let has_space = packets.len() < COPY_PACKETS_PER_TICK;
             match packets.last_mut() {
-                Some(last) if last.len() + bytes.len() <= COPY_PACKET_BYTES.min(room) => {
+                Some(last) if last.len() + bytes.len() <= SMALL_PACKET_BYTES.min(room) => {
                     last.extend_from_slice(bytes);
                 }
                 _ if has_space => packets.push(bytes.to_vec()),

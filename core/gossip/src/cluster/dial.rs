@@ -34,6 +34,9 @@ struct Missing {
     since: Instant,
     /// The member that had the address, if any was reached there.
     name: Option<Arc<str>>,
+    /// Whether the address has responded, although no member advertises it. It is then another
+    /// address of a member or of this node, as behind NAT. It is retried, but is not missing.
+    is_alias: bool,
 }
 
 /// A peer that has failed or left, or was never reached.
@@ -47,13 +50,16 @@ pub struct MissingPeer {
 }
 
 impl Dialer {
-    /// Returns the addresses of failed peers that are still retried.
-    pub(super) fn failed_addresses(&self) -> Vec<SocketAddr> {
+    /// Returns the addresses that a reconnect dials.
+    pub(super) fn retried_addresses(&self) -> Vec<SocketAddr> {
         self.failed.keys().copied().collect()
     }
 
-    pub(super) fn failed(&self) -> usize {
-        self.failed.len()
+    /// Notes whether an exchange with an address has succeeded.
+    pub(super) fn on_exchange(&mut self, addr: SocketAddr, is_ok: bool) {
+        if let Some(peer) = self.failed.get_mut(&addr) {
+            peer.is_alias = is_ok && peer.name.is_none();
+        }
     }
 
     pub(super) fn is_missing(&self, addr: SocketAddr) -> bool {
@@ -62,7 +68,8 @@ impl Dialer {
 
     /// Returns the failed peers that are still retried.
     pub(super) fn missing_peers(&self) -> impl Iterator<Item = MissingPeer> {
-        self.failed.iter().map(|(&address, peer)| MissingPeer { address, name: peer.name.clone() })
+        let missing = self.failed.iter().filter(|(_, peer)| !peer.is_alias);
+        missing.map(|(&address, peer)| MissingPeer { address, name: peer.name.clone() })
     }
 
     /// Stops counting a member as missing, at its new address and at any earlier one. Returns
@@ -76,7 +83,7 @@ impl Dialer {
 
     /// Records a missing peer. Above the limit, the one that has been missing longest is forgotten.
     pub(super) fn on_left(&mut self, now: Instant, addr: SocketAddr, name: Option<Arc<str>>) {
-        self.failed.insert(addr, Missing { since: now, name });
+        self.failed.insert(addr, Missing { since: now, name, is_alias: false });
         if self.failed.len() > GOSSIP_FAILED_PEERS_MAX {
             let oldest = self.failed.iter().min_by_key(|(_, it)| it.since).map(|(a, _)| *a);
             oldest.and_then(|addr| self.failed.remove(&addr));
@@ -120,7 +127,7 @@ impl Dialer {
         for id in Vec::from_iter(stalled.map(|(id, _)| *id)) {
             streams.drop_exchange(local, id);
         }
-        for address in self.failed_addresses() {
+        for address in self.retried_addresses() {
             self.dial(local, streams, now, address, SyncReason::Reconnect);
         }
     }

@@ -8,7 +8,7 @@ use alloc::{
 use core::{net::SocketAddr, time::Duration};
 
 use super::{
-    bulk::{Batch, Bulk, EncodedBatch, PacketCopy, RecordName},
+    bulk::{Batch, Bulk, EncodedBatch, PacketCopy, RecordName, SMALL_PACKET_BYTES},
     error::ExchangeError,
     formula::{DEAD_TIME, RETRANSMIT_MULT, transmit_limit},
     local::Local,
@@ -61,6 +61,9 @@ const BACKLOG_TICKS: usize = 2;
 /// member's records.
 const HELD_TICKS_MAX: u32 = 5;
 
+/// For how long packets stay small after a stream has timed out.
+const SMALL_PACKETS_FOR: Duration = Duration::from_secs(10 * 60);
+
 /// The usual upper bound on the time from sending the state to a peer until it is a member.
 const JOINS_WITHIN: Duration = Duration::from_secs(5);
 
@@ -89,6 +92,7 @@ pub(super) struct Gossip {
     gossip_origin: Instant,
     /// When the state was last sent in response to a peer.
     pub(super) responded_at: Option<Instant>,
+    small_packets_until: Instant,
 }
 
 impl Gossip {
@@ -104,6 +108,7 @@ impl Gossip {
             gossip_origin: local.now
                 + random_duration(&mut local.rng, local.settings.gossip_interval),
             responded_at: None,
+            small_packets_until: Instant::default(),
         }
     }
 
@@ -216,7 +221,7 @@ impl Gossip {
     /// or died in the last 30 s, so that they can refute. In a small cluster, records go to all
     /// members, because one that the random choice skips would have to wait for a relay.
     pub(super) fn tick(&mut self, local: &mut Local, streams: &mut Streams, now: Instant) {
-        let room = packet_room(local.label());
+        let room = self.room(local);
         let backlog = self.records.fresh_bytes();
         if backlog > BACKLOG_TICKS * room || (self.held_ticks >= HELD_TICKS_MAX && backlog > 0) {
             self.held_ticks = 0;
@@ -293,7 +298,7 @@ impl Gossip {
         message: &Message,
     ) {
         let mut parts = Vec::from([encoded(message)]);
-        let room = packet_room(local.label()).saturating_sub(parts[0].len() + PART_OVERHEAD);
+        let room = self.room(local).saturating_sub(parts[0].len() + PART_OVERHEAD);
         parts.extend(self.pick(local, room));
         self.records.put_back();
         self.settle_queues(local);
@@ -301,6 +306,18 @@ impl Gossip {
         for bytes in packets {
             streams.send_packet(local, to, bytes);
         }
+    }
+
+    /// Takes the timeout of a stream to a member. Its path may drop large packets, and a full one
+    /// would be lost at each repetition.
+    pub(super) fn on_stream_timeout(&mut self, now: Instant) {
+        self.small_packets_until = now + SMALL_PACKETS_FOR;
+    }
+
+    /// Returns the bytes up to which a packet is filled.
+    fn room(&self, local: &Local) -> usize {
+        let room = packet_room(local.label());
+        if local.now < self.small_packets_until { room.min(SMALL_PACKET_BYTES) } else { room }
     }
 
     /// Picks the contents of a packet: membership messages first, then records, with one message

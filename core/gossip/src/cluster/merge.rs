@@ -230,7 +230,10 @@ impl Membership<'_> {
             self.gossip.forget_member(id);
             self.transfers.forget_transfers(self.local, now, id, address);
             // After a quick restart, the process is a member already, under a new random name.
-            if self.local.member_at(address).is_none() {
+            // Members that advertise this node's own address are misconfigured, not restarted.
+            let has_restarted =
+                address != self.local.settings.advertise && self.local.member_at(address).is_some();
+            if !has_restarted {
                 self.dialer.on_left(now, address, Some(name.clone()));
                 let (peer, address) = (name.clone(), address.to_string());
                 self.local.log(match state {

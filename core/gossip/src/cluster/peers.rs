@@ -300,7 +300,7 @@ pub(super) fn reconnect(
 ) {
     arm_reconnect(local, now);
     if local.leaving == Leaving::No {
-        for addr in dialer.failed_addresses() {
+        for addr in dialer.retried_addresses() {
             dialer.dial(local, streams, now, addr, SyncReason::Reconnect);
         }
     }

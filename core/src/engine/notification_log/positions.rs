@@ -145,6 +145,22 @@ impl NotificationLog {
         }
     }
 
+    /// Notes whether an entry `has_foreign` recipients, which this member's integration lacks.
+    /// Returns whether that has lasted for longer than the reloads of the members are apart.
+    pub(in crate::engine) fn have_peers_reloaded(
+        &mut self,
+        now: Timestamp,
+        key: &Key,
+        has_foreign: bool,
+    ) -> bool {
+        let is_over = has_foreign
+            && *self.foreign_since.entry(key.clone()).or_insert(now) + RELOAD_SPREAD_MAX < now;
+        if is_over || !has_foreign {
+            self.foreign_since.remove(key);
+        }
+        is_over
+    }
+
     /// Returns the alerts to mark as unconfirmed at an integration's new key: those of a request
     /// that was cut off, and the pending ones, since the entry may still be another integration's.
     fn unconfirmed_after_move(&self, keys: [&Key; 2], pending: &Pending) -> Arc<[u64]> {

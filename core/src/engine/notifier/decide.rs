@@ -106,7 +106,7 @@ impl Notifier {
             }
             Decision::Skip(reason) => return Ok(Verdict::Skip(reason)),
         };
-        self.outage_gate(cx, id)?;
+        self.outage_gate(cx, id, plan)?;
         // A member of a summary has passed these three, which now apply to the summary.
         if self.open[id].admission != Admission::Summarized {
             self.throttle_gate(cx, id, plan, reason)?;

@@ -53,13 +53,13 @@ impl Notifier {
 
     /// Holds the page of resolved alerts while the log of the peers is awaited after an outage.
     #[inline]
-    pub(super) fn outage_gate(&mut self, cx: &Context<'_>, id: DeliveryId) -> Gate {
+    pub(super) fn outage_gate(&mut self, cx: &Context<'_>, id: DeliveryId, plan: &Plan) -> Gate {
         let Some(cluster) = cx.cluster else { return Ok(()) };
         if !self.open[id].is_belated || self.is_stopping {
             return Ok(());
         }
         let now = cx.state.now.instant;
-        let gate = self.settle.after_outage(now, cluster);
+        let gate = self.settle.after_outage(now, self.target(cx, plan).endpoint(), cluster);
         if gate.is_err() {
             // A throttle that has admitted it must go on with the firing alerts.
             self.throttles.remove(now, id);
@@ -237,23 +237,26 @@ impl Notifier {
     /// Takes a success after failures. If peers are missing, they may be reachable again too, and
     /// may have delivered the backlog.
     #[cold]
-    pub(super) fn on_recovery(&mut self, cx: &mut Context<'_>) {
-        let now = cx.state.now.instant;
-        let begins_wait = cx.cluster.is_some_and(|cluster| self.settle.on_recovery(now, cluster));
-        if !begins_wait || self.is_stopping {
+    pub(super) fn on_recovery(&mut self, cx: &mut Context<'_>, delivered: &Plan) {
+        let Some(cluster) = cx.cluster else { return };
+        let endpoint = self.target(cx, delivered).endpoint();
+        if self.is_stopping || !self.settle.on_recovery(cx.state.now.instant, endpoint, cluster) {
             return;
         }
         self.reports.push_back(Report::Reconnect);
         self.deliveries.invalidate_decisions();
         // If the outage has dropped packets, many retries are still connecting and would succeed.
         for id in Vec::from_iter(self.deliveries.ids()) {
+            let Some(plan) = self.deliveries.plan(id) else { continue };
             let is_belated_retry =
                 matches!(self.deliveries.role(id), Some(Role::Group | Role::Digest))
                     && self.open[id].is_belated
                     && self.open[id].failures > 0;
-            if is_belated_retry && self.deliveries.is_in_attempt(id) {
-                let integration = self.deliveries.plan(id).map(|plan| plan.integration.clone());
-                self.restart_delivery(cx, id, integration);
+            if is_belated_retry
+                && self.deliveries.is_in_attempt(id)
+                && self.target(cx, plan).endpoint() == endpoint
+            {
+                self.restart_delivery(cx, id, Some(plan.integration.clone()));
             }
         }
     }

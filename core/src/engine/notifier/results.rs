@@ -95,7 +95,7 @@ impl Notifier {
         }
         self.throttles.remove(now, finished.id);
         if has_failed && has_response && matches!(finished.end, End::Delivered(_)) {
-            self.on_recovery(cx);
+            self.on_recovery(cx, &finished.plan);
         }
     }
 

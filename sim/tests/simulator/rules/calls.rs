@@ -126,6 +126,17 @@ fn a_second_outage_rings_after_a_restart_that_has_forgotten_the_first() {
 }
 
 #[test]
+fn a_member_with_an_empty_disk_takes_a_later_start_for_no_second_outage() {
+    let mut test = Test::new(2, &calling("group_interval: 1m", ""), &[]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.replace_at(300.0, 0);
+    // The sender gives no start, or has been restarted.
+    test.post_at(330.0, "A/a", 330.0, DAY);
+    test.until(HOUR);
+    assert_eq!(test.alerts("pager"), ["+A/a"]);
+}
+
+#[test]
 fn an_alert_that_returns_with_its_old_start_rings_no_second_time() {
     for members in [1, 3] {
         let mut test = Test::new(members, &calling("group_interval: 1m", ""), &[]);

@@ -377,13 +377,13 @@ fn a_missed_call_follows_its_integration_through_a_reload_while_it_rings() {
 }
 
 #[test]
-fn a_missed_call_of_a_removed_integration_rings_nobody_else() {
+fn a_missed_call_of_a_removed_integration_rings_no_other_account() {
     let row = Row { numbers: &[Number::RingsOut, Number::Answers], ..ASLEEP };
     let mut schedule = Schedule { end: START + 300.0, ..row.schedule() };
     let shared = phone_settings(Medium::Call, &[0, 1], false);
-    let only_second = phone_settings(Medium::Call, &[1], false).replace("A1", "A0");
+    let only_second = phone_settings(Medium::Call, &[1], false);
     schedule.reloads = vec![(START + 60.0, edited(&schedule, &shared, &only_second))];
-    schedule.config = one_integration_each(&schedule, [1, 0], ["A0", "A0"]);
+    schedule.config = one_integration_each(&schedule, [0, 1], ["A0", "A0"]);
     let night = Night::play(row, &schedule);
     assert_eq!([night.pages(0, 0).len(), night.pages(1, 0).len()], [1, 1]);
 }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use campana_core::silence::Silence;
 use campana_sim::Behaviour;
+use serde_json::json;
 
 use super::{DAY, HOUR, Test, config, responds};
 
@@ -33,6 +35,11 @@ impl Test {
                 self.post_at(at, &format!("{prefix}{number}/a"), second + 30.0, ends);
             }
         }
+    }
+
+    fn silence_at(&self, member: usize, id: &str) -> Silence {
+        let node = self.fleet.world.node(self.fleet.host(member)).expect("it runs");
+        Silence::clone(node.snapshot().view().silences.get(id).expect("it is known"))
     }
 
     /// Returns the messages of a member's log that contain a text.
@@ -88,6 +95,24 @@ fn only_resolved_pages_wait_for_missing_peers_and_only_once() {
 }
 
 #[test]
+fn a_flaky_local_receiver_does_not_use_up_the_wait_of_another() {
+    let route = "group_interval: 30s, routes: [{matchers: [alertname=Local], receiver: local}]";
+    let local = "- {name: local, webhook_configs: [{url: 'http://local/'}]}";
+    let mut test = Test::new(2, &config(route, local), &[]);
+    test.lose_site(0.0, "Over", responds(503, None, 0.0));
+    test.set("local", responds(503, None, 0.0));
+    test.post_at(100.0, "Local/a", 100.0, DAY);
+    test.until(103.0);
+    test.set("local", responds(200, None, 0.0));
+    test.until(201.0);
+    test.set_uplink(responds(200, None, 0.0));
+    test.until(204.0);
+    test.fleet.world.network.heal();
+    test.until(600.0);
+    assert_eq!(test.pages_of_first("Over").len(), 1);
+}
+
+#[test]
 fn a_server_without_peers_sends_its_backlog_at_once() {
     let mut test = Test::new(1, &config("group_interval: 30s", ""), &[]);
     test.lose_site(0.0, "Over", responds(503, None, 0.0));
@@ -114,6 +139,21 @@ fn a_burst_is_deduplicated_without_tcp() {
 }
 
 #[test]
+fn large_groups_are_deduplicated_on_a_path_that_drops_large_packets() {
+    let mut test = Test::new(3, &config("", ""), &[]);
+    test.fleet.world.network.drops_streams = true;
+    test.fleet.world.network.packet_bytes_max = 1172;
+    for (second, size) in [(200.0, 12), (300.0, 18), (400.0, 24), (500.0, 30)] {
+        test.until(second);
+        let labels = |number| json!({"alertname": format!("Rack{size}-{}", number % 4), "instance": format!("{number}")});
+        let labels = Vec::from_iter((0..4 * size).map(labels));
+        (0..3).for_each(|member| test.post_labels(member, &labels, second, HOUR));
+    }
+    test.until(600.0);
+    assert_eq!(test.alerts("pager").len(), 16);
+}
+
+#[test]
 fn a_silence_that_is_expired_at_a_fast_clock_ends_everywhere() {
     // By the fast clock, the short silence has ended already.
     for (ahead, lasts) in [(180, DAY), (7200, DAY), (7200, HOUR)] {
@@ -129,13 +169,28 @@ fn a_silence_that_is_expired_at_a_fast_clock_ends_everywhere() {
         assert_eq!((muted.len(), test.alerts("pager").len()), (0, 1), "{ahead}, {lasts}");
         let status = test.get(&format!("/api/v2/silence/{silence}"));
         assert!(status.contains(r#""state":"expired""#), "{status}");
-        test.until(200.0);
-        let versions = test.fleet.hosts().iter().map(|host| {
-            let node = test.fleet.world.node(*host).expect("it runs");
-            node.snapshot().view().silences.get(&silence).map(|own| own.ends_at)
-        });
-        let versions = Vec::from_iter(versions);
-        assert!(versions.windows(2).all(|pair| pair[0] == pair[1]), "{versions:?}");
+        // The original replaces the provisional version when the clock gets there.
+        test.until(ahead as f64 + 300.0);
+        let [right, fast] = [0, 2].map(|member| test.silence_at(member, &silence));
+        assert_eq!(right, fast, "{ahead}, {lasts}");
+    }
+}
+
+#[test]
+fn a_slow_clock_follows_an_expiry_and_changes_nothing_at_the_others() {
+    let mut test = Test::new(2, &config("", ""), &[]);
+    let slow = test.fleet.host(1);
+    test.fleet.world.clock_mut(slow).back(Duration::from_secs(600));
+    let silence = test.fleet.silence(0, "A", DAY).expect("it is valid");
+    test.until(60.0);
+    let starts_at = test.silence_at(0, &silence).starts_at;
+    assert_eq!(test.silence_at(1, &silence).starts_at, starts_at, "a start is never moved");
+    test.fleet.expire(0, &silence).expect("it is known");
+    let expired = test.silence_at(0, &silence);
+    for second in [70.0, 620.0, 1200.0] {
+        test.until(second);
+        assert_eq!(test.silence_at(0, &silence), expired);
+        assert!(test.silence_at(1, &silence).ends_at <= test.fleet.world.wall(slow), "{second}");
     }
 }
 

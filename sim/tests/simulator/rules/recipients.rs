@@ -132,6 +132,24 @@ fn the_page_of_a_deferred_number_survives_a_swap_that_the_members_reload_in_any_
 }
 
 #[test]
+fn a_number_that_is_removed_in_a_cluster_makes_no_old_alert_new_and_is_forgotten() {
+    let numbers = NUMBERS.replace("{{ .Status }}", "{{ len .NewAlerts }}");
+    let text = config("group_interval: 30s", "")
+        .replace("webhook_configs: [{url: 'http://pager/'}]", &numbers);
+    let mut test = Test::new(2, &text, &[]);
+    test.set_number(2, 500);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.until(60.0);
+    test.fleet.reload(&text.replace("'+15555550102', ", "")).expect("valid");
+    test.post_at(100.0, "A/b", 100.0, DAY);
+    test.until(600.0);
+    test.set_number(2, 200);
+    test.fleet.reload(&text).expect("valid");
+    test.until(HOUR);
+    assert_eq!(test.messages(), ["1 1", "", "1 1"]);
+}
+
+#[test]
 fn the_page_of_a_deferred_number_is_abandoned_with_its_integration() {
     let (mut test, _) = with_deferred_number(1);
     test.fleet.reload(&config("group_interval: 30s", "")).expect("valid");

@@ -65,7 +65,7 @@ fn normalized(line: &str) -> String {
             36 if consists_of("-") => "ID",
             10 if consists_of("-") && word.contains('-') => "DATE",
             8 if consists_of(":") && word.contains(':') => "TIME",
-            _ if matches!(words.get(index + 1), Some(&("ms" | "ago"))) => "DURATION",
+            _ if matches!(words.get(index + 1), Some(&("ms:" | "ago"))) => "DURATION",
             _ => word,
         }
     });
@@ -138,7 +138,7 @@ fn check_outputs(guide: &Page, files: &[(&str, &str)], mut alert: Value) {
 fn getting_started_shows_real_output() {
     let guide = page("GETTING-STARTED.md");
     let alert = json!({
-        "labels": {"alertname": "AlwaysFiring", "severity": "page"},
+        "labels": {"alertname": "AlwaysFiring", "instance": "demo", "severity": "page"},
         "annotations": {"summary": "This alert always fires."},
     });
     check_outputs(&guide, &[("alertmanager.yml", guide.blocks(&["yaml"])[0])], alert);

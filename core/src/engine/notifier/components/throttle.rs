@@ -53,6 +53,10 @@ impl Target {
         Self { endpoint: job.endpoint(now), rate_limit: job.rate_limit_scope(now), group_key }
     }
 
+    pub(crate) const fn endpoint(&self) -> u64 {
+        self.endpoint
+    }
+
     pub(crate) const fn shares_rate_limit(&self, other: &Self) -> bool {
         self.rate_limit == other.rate_limit
     }

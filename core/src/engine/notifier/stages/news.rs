@@ -5,7 +5,11 @@ use alloc::sync::Arc;
 use super::draft::Draft;
 use crate::{
     delivery::Plan,
-    engine::{context::Context, notifier::facts::open::Open, on_call},
+    engine::{
+        context::Context,
+        notifier::facts::{audience::is_left_to_peers, open::Open},
+        on_call,
+    },
     nflog::{Notified, hashes::sorted},
     notify::News,
     template::Duty,
@@ -27,7 +31,9 @@ pub(crate) fn collect(
         None => {}
         // All recipients get the same text, so an alert is new if one of them lacks it.
         Some(entry) if has_audience => {
-            let deferred = entry.notes().deferred.iter().flat_map(|recipient| &recipient.pending);
+            let deferred = (entry.notes().deferred.iter())
+                .filter(|deferred| !is_left_to_peers(cx, plan, &deferred.recipient))
+                .flat_map(|deferred| &deferred.pending);
             news.new =
                 pending.map(|common| sorted(deferred.chain(&**common).copied().collect()).into());
         }

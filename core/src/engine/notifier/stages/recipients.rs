@@ -18,7 +18,11 @@ use crate::{
     engine::{
         context::Context,
         notification_log::Cause,
-        notifier::facts::{audience::Audience, missed::has_missed_call, page::Duty},
+        notifier::facts::{
+            audience::{Audience, is_left_to_peers},
+            missed::has_missed_call,
+            page::Duty,
+        },
     },
     nflog::{
         Key, Notified,
@@ -38,7 +42,8 @@ pub(crate) fn has_witnessed(cx: &Context<'_>, key: &Key, entry: &Entry) -> bool 
 }
 
 /// Ends the pages of deferred recipients that a mute, an acknowledgement, a handoff or a missed
-/// call has made obsolete, and notes in the draft how long the warm-up holds the others.
+/// call has made obsolete or that were removed, and notes in the draft how long the warm-up holds
+/// the others.
 #[cold]
 pub(crate) fn revise(cx: &mut Context<'_>, plan: &Plan, duties: &Duties, draft: &mut Draft) {
     let now = cx.state.now.wall;
@@ -73,6 +78,12 @@ pub(crate) fn revise(cx: &mut Context<'_>, plan: &Plan, duties: &Duties, draft: 
         let exhausted = sorted(exhausted.map(|copy| copy.hash).collect());
         pending.retain(|hash| !has(&exhausted, *hash));
         *outdated = sorted([&outdated[..], &exhausted].concat());
+    }
+    // If no peer has taken them by now, they were removed from the integration.
+    let is_foreign = |deferred: &Deferred| is_left_to_peers(cx, plan, &deferred.recipient);
+    let own = Vec::from_iter(deferred.iter().filter(|other| !is_foreign(other)).cloned());
+    if cx.log.have_peers_reloaded(now, key, own.len() < deferred.len()) {
+        deferred = own;
     }
     cx.log.apply(now, key, Cause::Deferred(deferred));
 

@@ -1,6 +1,7 @@
 //! The settle stage: nothing is sent before the silences and the log of the peers have arrived.
 //! That applies after a start, after a pause and, to the pages of resolved alerts, after an outage.
 
+use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use crate::{
@@ -27,14 +28,18 @@ pub(crate) struct Settle {
     ready_at: Option<Instant>,
     /// The end of the wait for the peers' log entries after the last pause.
     catches_up_until: Instant,
-    /// When a receiver last recovered while peers were missing. A restart forgets it.
-    recovered_at: Option<Instant>,
+    /// When each endpoint first recovered while peers were missing. A restart forgets it.
+    recovered_at: BTreeMap<u64, Instant>,
 }
 
 impl Settle {
     /// Returns the state of a server that has no peers to wait for.
     pub(crate) fn new(now: Instant) -> Self {
-        Self { ready_at: Some(now), catches_up_until: Instant::default(), recovered_at: None }
+        Self {
+            ready_at: Some(now),
+            catches_up_until: Instant::default(),
+            recovered_at: BTreeMap::new(),
+        }
     }
 
     pub(crate) const fn ready_at(&self) -> Option<Instant> {
@@ -58,24 +63,23 @@ impl Settle {
         }
     }
 
-    /// Takes the recovery of a receiver, and returns whether that begins the wait for the log of
+    /// Takes the recovery of an endpoint, and returns whether that begins its wait for the log of
     /// missing peers. This member may have been cut off from both.
     ///
-    /// There is one wait per loss of a member. Otherwise a flaky receiver would delay pages again
-    /// and again while a peer is down for good.
-    pub(crate) fn on_recovery(&mut self, now: Instant, cluster: &Cluster) -> bool {
-        let is_new_outage =
-            self.recovered_at.is_none_or(|at| cluster.last_loss() > Some(at + RETURN_WAIT));
-        let begins = is_new_outage && cluster.lacks_peer_state();
+    /// An endpoint has one wait per loss of a member. Otherwise a flaky one would delay its pages
+    /// again and again while a peer is down for good.
+    pub(crate) fn on_recovery(&mut self, now: Instant, endpoint: u64, cluster: &Cluster) -> bool {
+        self.recovered_at.retain(|_, at| cluster.last_loss() <= Some(*at + RETURN_WAIT));
+        let begins = !self.recovered_at.contains_key(&endpoint) && cluster.lacks_peer_state();
         if begins {
-            self.recovered_at = Some(now);
+            self.recovered_at.insert(endpoint, now);
         }
         begins
     }
 
     /// Holds a page whose alerts have all resolved, which missing peers have probably delivered.
-    pub(crate) fn after_outage(&self, now: Instant, cluster: &Cluster) -> Gate {
-        match self.recovered_at.map(|at| at + RETURN_WAIT) {
+    pub(crate) fn after_outage(&self, now: Instant, endpoint: u64, cluster: &Cluster) -> Gate {
+        match self.recovered_at.get(&endpoint).map(|at| *at + RETURN_WAIT) {
             Some(until) if now < until && cluster.lacks_peer_state() => {
                 Err(Wait::ClusterSync.until(until.min(now + RETURN_RECHECK)))
             }
