@@ -76,6 +76,8 @@ pub(super) struct NotificationLog {
     departed: Sorted<Key, Departed>,
     absent: BTreeMap<Key, Absent>,
     refired: Refired,
+    /// Whether an entry of this run has had deferred recipients. If not, none has to be searched.
+    has_had_deferred: bool,
     /// Since when an entry has deferred recipients that this member's integration lacks.
     foreign_since: BTreeMap<Key, Timestamp>,
 }
@@ -152,10 +154,12 @@ pub(super) struct Accepted<'a> {
 
 impl NotificationLog {
     pub(super) fn new(entries: nflog::Log, retention: Duration) -> Self {
+        let has_had_deferred = entries.all().any(|(_, entry)| has_deferred(entry));
         Self {
             departed: Sorted::default(),
             absent: BTreeMap::new(),
             refired: Refired::default(),
+            has_had_deferred,
             foreign_since: BTreeMap::new(),
             entries,
             ledger: Ledger::default(),
@@ -234,6 +238,7 @@ impl NotificationLog {
             if let Some(pending) = pending {
                 self.ledger.put(key, pending);
             }
+            self.has_had_deferred |= entry.as_ref().is_some_and(has_deferred);
             entry
         });
     }
@@ -335,6 +340,7 @@ impl NotificationLog {
         if !absent.is_empty() {
             self.absent.insert(key.clone(), absent);
         }
+        self.has_had_deferred |= !deferred.is_empty();
         notes.deferred = deferred;
         nflog::wire::remove_unknown_fields(&mut data);
         if has_peers {
@@ -527,6 +533,7 @@ impl NotificationLog {
             };
             firing = firing.iter().copied().filter(|hash| !is_carried(*hash)).collect();
         }
+        self.has_had_deferred |= has_deferred(&entry);
         if entry.expires_at < now || !self.entries.put(key.clone(), entry) {
             return false;
         }
@@ -659,7 +666,7 @@ impl NotificationLog {
     ) -> Option<Key> {
         let newest = Cell::new(self.swept_until);
         let next = self.entries.retain_some(after, count, |key, entry| {
-            let is_open = || entry.open().next().is_some() || !entry.notes().deferred.is_empty();
+            let is_open = || entry.open().next().is_some() || has_deferred(entry);
             let may_be_notified =
                 || entry.expires_at + self.retention > now || has_receiver(&key.receiver);
             let is_needed = || is_open() && has_group(&key.group_key) && may_be_notified();
@@ -676,9 +683,8 @@ impl NotificationLog {
                 absent.retain(|hash, _| entry.is_some_and(|entry| entry.is_unconfirmed(*hash)));
                 !absent.is_empty()
             });
-            self.foreign_since.retain(|key, _| {
-                self.entries.notified(key).is_some_and(|entry| !entry.notes().deferred.is_empty())
-            });
+            self.foreign_since
+                .retain(|key, _| self.entries.notified(key).is_some_and(has_deferred));
             // A reload removes groups without closing them.
             self.departed.retain_some(None, usize::MAX, |key, _| {
                 has_group(&key.group_key) && self.entries.notified(key).is_some()
@@ -691,6 +697,10 @@ impl NotificationLog {
     pub(super) const fn swept_until(&self) -> Timestamp {
         self.swept_until
     }
+}
+
+fn has_deferred(entry: &Notified) -> bool {
+    !entry.notes().deferred.is_empty()
 }
 
 /// Returns the data that an integration stored with its last notification, for a new one.

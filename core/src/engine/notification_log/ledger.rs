@@ -198,12 +198,10 @@ impl NotificationLog {
         self.get(key).map_or(&[], |entry| &entry.notes().deferred)
     }
 
-    /// Returns the keys with [deferred](Self::deferred) recipients. It scans the whole log.
+    /// Returns the keys with [deferred](Self::deferred) recipients. It may scan the whole log.
     pub(in crate::engine) fn deferred_keys(&self) -> impl Iterator<Item = &Key> {
-        self.entries()
-            .all()
-            .filter(|(_, entry)| !entry.notes().deferred.is_empty())
-            .map(|(key, _)| key)
+        let entries = self.has_had_deferred.then(|| self.entries().all()).into_iter().flatten();
+        entries.filter(|(_, entry)| super::has_deferred(entry)).map(|(key, _)| key)
     }
 
     /// Takes a receiver that has got more pending pages, with the time at which they fell due.

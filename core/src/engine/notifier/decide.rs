@@ -47,7 +47,9 @@ impl Notifier {
         let now = cx.state.now.wall;
         let mut plan = self.deliveries.plan(id).expect("an undecided delivery has a plan").clone();
         cx.log.mark_refired(now, |key| *key == plan.log_key);
-        let is_fresh = core::mem::take(&mut self.open[id].is_fresh);
+        let open = &mut self.open[id];
+        let is_fresh = core::mem::take(&mut open.is_fresh);
+        let is_redial = open.is_redial;
 
         let draft = self.redraft(cx, id, &mut plan, is_fresh);
         let draft = draft.as_ref();
@@ -65,7 +67,7 @@ impl Notifier {
             dedup = Decision::Skip(reason);
         }
 
-        if is_fresh && !self.open[id].is_redial && matches!(dedup, Decision::Notify(_)) {
+        if is_fresh && !is_redial && matches!(dedup, Decision::Notify(_)) {
             self.phones.allow_redial(cx, &plan);
         }
         self.report_verdict(id, basis, dedup, verdict);
@@ -77,8 +79,9 @@ impl Notifier {
         if !is_fresh || open.resolution_follows {
             cx.log.apply(now, &plan.log_key, Cause::Followed(open.follow_up()));
         }
+        let is_retry = open.failed_at.is_some();
         if let Some(decision) = self.act(cx, id, &plan, draft, verdict, basis) {
-            self.deliveries.set_retry(id, self.open[id].failed_at.is_some());
+            self.deliveries.set_retry(id, is_retry);
             self.decided = Some(Decided { id, basis, decision, data });
         }
     }

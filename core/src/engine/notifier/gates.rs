@@ -42,8 +42,8 @@ impl Notifier {
     /// Holds a notification for the members before this one, and for their log after a pause.
     #[inline]
     pub(super) fn wait_gate(&self, cx: &Context<'_>, id: DeliveryId) -> Gate {
-        // The next process may not have this disk, and the peers may not have the alerts.
-        if self.is_stopping {
+        // At a shutdown, the next process may not have this disk, nor the peers the alerts.
+        if cx.cluster.is_none() || self.is_stopping {
             return Ok(());
         }
         let now = cx.state.now.instant;
@@ -110,6 +110,9 @@ impl Notifier {
     /// Holds a notification while a peer may be sending it.
     #[inline]
     pub(super) fn lease_gate(&mut self, cx: &Context<'_>, id: DeliveryId, plan: &Plan) -> Gate {
+        if cx.cluster.is_none() {
+            return Ok(());
+        }
         let last_wait = self.open[id].wait;
         // A call asks for its phone every second, and for its lease again once the phone is free.
         if last_wait == Some(Wait::Call) {
