@@ -444,6 +444,9 @@ impl Engine {
             dispatcher.notification(state, id, &flush, &mut events);
         }
         let steps = on_call.on_flush(&mut cx, &config, id, &flush, &in_progress.resolved);
+        if !in_progress.resolved.is_empty() && cx.log.may_have_deferred() {
+            notifier::withdraw_resolved_muted(&mut cx, id);
+        }
         // A handoff can move that person between the twins, so both need these resolved alerts.
         let shared = cx.pending_at_twin(id, &in_progress.resolved);
         if !shared.is_empty() {

@@ -37,6 +37,7 @@ pub(super) use self::facts::{
     retention::flush_time_max,
     verdict::Wait,
 };
+pub(super) use self::stages::withdraw::resolved_muted as withdraw_resolved_muted;
 use self::{
     components::{
         fallback::Fallbacks,

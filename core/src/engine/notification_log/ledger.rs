@@ -198,6 +198,11 @@ impl NotificationLog {
         self.get(key).map_or(&[], |entry| &entry.notes().deferred)
     }
 
+    /// Returns `false` if no entry has [deferred](Self::deferred) recipients, without a search.
+    pub(in crate::engine) const fn may_have_deferred(&self) -> bool {
+        self.has_had_deferred
+    }
+
     /// Returns the keys with [deferred](Self::deferred) recipients. It may scan the whole log.
     pub(in crate::engine) fn deferred_keys(&self) -> impl Iterator<Item = &Key> {
         let entries = self.has_had_deferred.then(|| self.entries().all()).into_iter().flatten();

@@ -150,6 +150,23 @@ fn a_number_that_is_removed_in_a_cluster_makes_no_old_alert_new_and_is_forgotten
 }
 
 #[test]
+fn the_page_of_a_deferred_number_ends_if_its_alert_resolves_under_a_silence() {
+    let text = config("group_interval: 1m", "")
+        .replace("webhook_configs: [{url: 'http://pager/'}]", NUMBERS);
+    let mut test = Test::new(1, &text, &[]);
+    test.set_number(2, 500);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.until(20.0);
+    test.fleet.silence(0, "A", HOUR).expect("it is valid");
+    test.post_at(40.0, "A/a", 0.0, 40.0);
+    test.until(50.0);
+    test.set_number(2, 200);
+    // The engine asserts that no page stays behind when the alert leaves its group.
+    test.until(2.0 * HOUR);
+    assert_eq!(test.messages(), ["firing", "", "firing"]);
+}
+
+#[test]
 fn the_page_of_a_deferred_number_is_abandoned_with_its_integration() {
     let (mut test, _) = with_deferred_number(1);
     test.fleet.reload(&config("group_interval: 30s", "")).expect("valid");

@@ -4,7 +4,7 @@ use alloc::{collections::BTreeMap, vec::Vec};
 
 use super::{duties::yields_to_acknowledgement, recipients::has_witnessed};
 use crate::{
-    alert::{self, firing},
+    alert::{self, Mark, firing},
     delivery::Plan,
     engine::{
         context::Context,
@@ -35,6 +35,26 @@ pub(crate) fn muted(cx: &mut Context<'_>, group: Option<GroupId>, key: &Key) {
         let ended = members.filter(|member| has_witnessed(cx, key, member));
         let ended = sorted(ended.map(|member| member.nflog_hash).collect());
         cx.log.apply(now, key, Cause::Withdrawn(&ended));
+    }
+}
+
+/// Ends the pages of deferred recipients for those alerts of a group that have resolved while they
+/// are silenced or inhibited. No notification has such an alert, so nothing else would end them.
+#[cold]
+pub(crate) fn resolved_muted(cx: &mut Context<'_>, id: GroupId) {
+    let config = cx.state.config;
+    let Some(group) = cx.state.groups.get(id) else { return };
+    let keys = cx.log.used_keys(config, config.tree.route(group.route), group.key.clone());
+    for key in Vec::from_iter(keys.filter(|key| !cx.log.deferred(key).is_empty())) {
+        let members = cx.state.members(id).iter().map(|member| cx.state.alert(*member));
+        let ended = members
+            .filter(|member| member.mark == Mark::Suppressed && has_witnessed(cx, &key, member));
+        let ended = sorted(ended.map(|member| member.nflog_hash).collect());
+        let mut deferred = cx.log.deferred(&key).to_vec();
+        for recipient in &mut deferred {
+            recipient.pending.retain(|hash| !has(&ended, *hash));
+        }
+        cx.log.apply(cx.state.now.wall, &key, Cause::Deferred(deferred));
     }
 }
 
