@@ -17,16 +17,18 @@ fn decode(yaml: &str) -> Value {
     let mut done = Value::Null;
     for event in Parser::new_from_str(yaml) {
         let complete = match event.expect("valid YAML").0 {
-            Event::SequenceStart(..) => {
+            Event::SequenceStart { .. } => {
                 open.push((Value::Array(vec![]), None));
                 continue;
             }
-            Event::MappingStart(..) => {
+            Event::MappingStart { .. } => {
                 open.push((Value::Object(Map::new()), None));
                 continue;
             }
-            Event::SequenceEnd | Event::MappingEnd => open.pop().expect("it was opened").0,
-            Event::Scalar(text, ..) => Value::String(text.into_owned()),
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => {
+                open.pop().expect("it was opened").0
+            }
+            Event::Scalar { value, .. } => Value::String(value.into_owned()),
             _ => continue,
         };
         match open.last_mut() {

@@ -49,8 +49,8 @@ pub fn load(text: &str) -> Result<Option<Node>, Problem> {
     loop {
         let (event, span) = builder.next()?;
         match event {
-            Event::StreamStart | Event::DocumentStart(..) => {}
-            Event::StreamEnd | Event::DocumentEnd => return Ok(None),
+            Event::StreamStart { .. } | Event::DocumentStart { .. } => {}
+            Event::StreamEnd { .. } | Event::DocumentEnd { .. } => return Ok(None),
             event => {
                 let (node, _) = builder.node(event, span, 0)?;
                 // The end of the document may have an error too; later documents are ignored.
@@ -83,7 +83,7 @@ impl<'a> Builder<'a> {
         match self.parser.next_event() {
             Some(Ok(pair)) => Ok(pair),
             Some(Err(error)) => Err(scan_problem(&error)),
-            None => Ok((Event::StreamEnd, Span::default())),
+            None => Ok((Event::stream_end(), Span::default())),
         }
     }
 
@@ -97,11 +97,12 @@ impl<'a> Builder<'a> {
         }
         let size = self.nodes + self.alias_nodes;
         let (anchor, (node, height)) = match event {
-            Event::Alias(id) => return self.alias(id, span, depth),
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Alias { anchor_id, .. } => return self.alias(anchor_id, span, depth),
+            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
                 // A block scalar at the end of the input gets no final line break that the input
                 // lacks.
-                let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
+                let is_block =
+                    matches!(style, ScalarStyle::Literal { .. } | ScalarStyle::Folded { .. });
                 let is_last = self.unterminated_len.is_some()
                     && span.end.byte_offset() == self.unterminated_len;
                 let text = match text.strip_suffix('\n') {
@@ -110,11 +111,11 @@ impl<'a> Builder<'a> {
                 };
                 (anchor, (scalar(text, style, tag.as_deref(), span)?, 0))
             }
-            Event::SequenceStart(_, anchor, _) => {
+            Event::SequenceStart { anchor_id: anchor, .. } => {
                 self.open.insert(anchor);
                 (anchor, self.list(span, depth)?)
             }
-            Event::MappingStart(_, anchor, _) => {
+            Event::MappingStart { anchor_id: anchor, .. } => {
                 self.open.insert(anchor);
                 (anchor, self.map(span, depth)?)
             }
@@ -152,7 +153,7 @@ impl<'a> Builder<'a> {
         let mut height = 0;
         loop {
             let (event, span) = self.next()?;
-            if event == Event::SequenceEnd {
+            if matches!(event, Event::SequenceEnd { .. }) {
                 return Ok((node(Value::List(items), start), height + 1));
             }
             let (item, below) = self.node(event, span, depth + 1)?;
@@ -166,11 +167,11 @@ impl<'a> Builder<'a> {
         let mut height = 0;
         loop {
             let (event, span) = self.next()?;
-            if event == Event::MappingEnd {
+            if matches!(event, Event::MappingEnd { .. }) {
                 break;
             }
-            let is_tagged = matches!(&event, Event::Scalar(text, _, _, Some(tag))
-                if &**text == "<<" && tag.suffix() == "merge");
+            let is_tagged = matches!(&event, Event::Scalar { value, tag: Some(tag), .. }
+                if &**value == "<<" && tag.suffix() == "merge");
             let (key, _) = self.node(event, span, depth + 1)?;
             let Value::Scalar(name) = &key.value else {
                 return Err(problem(span, "a map key must be a single value"));
@@ -226,12 +227,11 @@ fn scalar(
     }
     let form = match (tag.and_then(Tag::core_suffix), tag, style) {
         (Some("null" | "bool" | "int" | "float"), _, _) => Form::Tagged,
-        (None, None, ScalarStyle::Plain) => Form::Plain,
+        (None, None, ScalarStyle::Plain { .. }) => Form::Plain,
         _ => Form::Text,
     };
-    // The parser reports a missing value as a `~` with an empty span.
-    let absent = style == ScalarStyle::Plain && span.is_empty() && text == "~";
-    let text = if absent { "" } else { &*text };
+    // The parser reports a missing value as `~`.
+    let text = if style.is_omitted() { "" } else { &*text };
     if let Some(tag @ ("bool" | "int" | "float")) = tag.and_then(Tag::core_suffix) {
         let found = resolve(text).tag();
         if found.strip_prefix("!!") != Some(tag) && (found, tag) != ("!!int", "float") {

@@ -17,7 +17,7 @@ const VERSION_3: &[u8] = &[0xa0, 3, 2, 1, 2];
 /// The number of fields that a version 1 certificate has: no version and no extensions.
 const VERSION_1_FIELDS: usize = 6;
 
-const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber::N3 };
+const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(3) };
 
 /// The object identifier 2.5.29.19.
 const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 0x13];
@@ -29,8 +29,8 @@ const KEY_USAGE: &[u8] = &[0x55, 0x1d, 0x0f];
 const SUBJECT_ALT_NAME: &[u8] = &[0x55, 0x1d, 0x11];
 
 /// The tags of two kinds of subject alternative name.
-const DNS_NAME: Tag = Tag::ContextSpecific { constructed: false, number: TagNumber::N2 };
-const IP_ADDRESS: Tag = Tag::ContextSpecific { constructed: false, number: TagNumber::N7 };
+const DNS_NAME: Tag = Tag::ContextSpecific { constructed: false, number: TagNumber(2) };
+const IP_ADDRESS: Tag = Tag::ContextSpecific { constructed: false, number: TagNumber(7) };
 
 /// The object identifier 2.5.29.32.
 const CERTIFICATE_POLICIES: &[u8] = &[0x55, 0x1d, 0x20];
