@@ -25,7 +25,7 @@ jobs:
     steps:
       # Without git, the checkout would be an unpacked archive instead of a clone.
       - run: apt-get update && apt-get install --yes --no-install-recommends curl git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: useradd --create-home tester && chown -R tester . "$CARGO_HOME" "$RUSTUP_HOME"
       - run: runuser -u tester -- cargo test --workspace --locked
 
@@ -43,7 +43,7 @@ jobs:
     steps:
       - name: Free disk space, because a runner guarantees only 14 GB
         run: find /unused -mindepth 2 -delete
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # .ci/compat builds released commits.
           fetch-depth: 0
@@ -52,10 +52,10 @@ jobs:
       - name: Compare the tag with the version
         if: github.ref_type == 'tag'
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 20
-      - uses: mamba-org/setup-micromamba@v2
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # Before any build, because apt may replace the C library and the compiler of the image.
@@ -66,7 +66,7 @@ jobs:
       - if: github.ref_type == 'tag'
         run: .ci/setup release && .ci/release
       - if: github.ref_type == 'tag'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: release
           if-no-files-found: error
@@ -85,11 +85,11 @@ jobs:
     container:
       image: rust:1.95.0-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: .ci/explore
       # A run that passes can have saved schedules too.
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: failures
           if-no-files-found: ignore
@@ -107,8 +107,8 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: target/release-archives
