@@ -9,10 +9,7 @@ use crate::{
     group::Group,
     health::HealthTracker,
     id::{AlertId, GroupId},
-    nflog::{
-        Key,
-        hashes::{has, sorted},
-    },
+    nflog::{Key, hashes::sorted},
     on_call::{
         OnCallStore,
         escalation::{DueStep, Recipient, Schedule},
@@ -137,12 +134,13 @@ impl Context<'_> {
                 && config.sends_resolved(key)
                 && self.health.failure(&key.receiver).is_some()
         };
-        let lacks = |key: &Key, hash| {
-            has(self.log.pending_alerts(key), hash) || has_failed_resolution(key, hash)
+        let lacks = |key: &Key, id| {
+            let alert = self.state.alert(id);
+            self.log.backlog(key).needs_carrier(alert)
+                || has_failed_resolution(key, alert.nflog_hash)
         };
-        let ids = alerts.iter().map(|(alert, _)| *alert);
-        ids.filter(|&alert| keys.iter().any(|key| lacks(key, self.state.alert(alert).nflog_hash)))
-            .collect()
+        let ids = alerts.iter().map(|(id, _)| *id);
+        ids.filter(|&id| keys.iter().any(|key| lacks(key, id))).collect()
     }
 
     /// Brings the log entries of a group up to date with the alerts that fire again.

@@ -13,7 +13,10 @@
 //! entered into these tables, and the notifier's state of phones only decides when they are tried
 //! again.
 
-use crate::nflog::{hashes::has, notified::Deferred};
+use crate::{
+    alert::{self, Mark},
+    nflog::{hashes::has, notified::Deferred},
+};
 
 /// The alerts that the recipients under one key lack. All lists are ascending.
 #[derive(Clone, Copy)]
@@ -37,6 +40,15 @@ impl<'a> Backlog<'a> {
     /// Returns whether any recipient lacks the page of an alert.
     pub(in crate::engine) fn has_page(self, hash: u64) -> bool {
         has(self.common, hash) || self.deferred.iter().any(|deferred| has(&deferred.pending, hash))
+    }
+
+    /// Returns whether a resolved alert must stay in its group, because a recipient lacks its page.
+    ///
+    /// A single recipient's page does not keep an alert that is silenced or inhibited. No
+    /// notification has that alert, so the page would neither be delivered nor expire.
+    pub(in crate::engine) fn needs_carrier(self, resolved: &alert::Entry) -> bool {
+        let hash = resolved.nflog_hash;
+        has(self.common, hash) || (resolved.mark != Mark::Suppressed && self.has_page(hash))
     }
 
     /// Returns the alerts whose page any recipient lacks, unordered and with repetitions.

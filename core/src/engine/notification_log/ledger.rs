@@ -179,8 +179,8 @@ impl NotificationLog {
         let group = state.groups.get(flush.group).expect("a flushing group exists");
         let route = state.config.tree.route(group.route);
         self.used_keys(state.config, route, group.key.clone()).any(|key| {
-            let pages = self.pending_alerts(&key);
-            !pages.is_empty() && leaving.clone().any(|id| has(pages, state.alert(id).nflog_hash))
+            let backlog = self.backlog(&key);
+            !backlog.is_empty() && leaving.clone().any(|id| backlog.needs_carrier(state.alert(id)))
         })
     }
 

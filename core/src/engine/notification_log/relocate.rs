@@ -269,8 +269,9 @@ impl NotificationLog {
             let mut alerts = sorted(alerts.clone());
             match self.get(to) {
                 // The new group has been notified of these since, so the source is a stale copy.
+                // It can also have resolved an alert that was too short for it, and paged nobody.
                 Some(newer) if newer.timestamp > source.timestamp + SAME_WITHIN => {
-                    alerts.retain(|hash| !newer.fires(*hash) && !has(&newer.resolved, *hash));
+                    alerts.retain(|hash| !newer.fires(*hash) && !newer.resolves_delivered(*hash));
                 }
                 Some(_) => {}
                 // With the old time, it gives way to an entry that a peer has written since.

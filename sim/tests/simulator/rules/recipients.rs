@@ -91,6 +91,29 @@ fn the_page_of_a_deferred_number_moves_to_its_new_group_and_is_sent_once() {
 }
 
 #[test]
+fn the_page_of_a_deferred_number_that_moves_into_a_flush_in_progress_is_delivered() {
+    let [old, new] = ["{matchers: [instance=a], continue: true},", ""].map(|first| {
+        config(&format!("routes: [{first} {{group_wait: 30s, group_interval: 1m}}]"), "")
+            .replace("webhook_configs", &format!("{NUMBERS}\n  webhook_configs"))
+            .replace("{{ .Status }}", "{{ range .Alerts.Firing }}{{ .Labels.instance }}{{ end }}")
+            .replace("from: f,", "from: f, send_resolved: false,")
+    });
+    let mut test = Test::new(1, &old, &[]);
+    test.set_number(2, 500);
+    test.set("pager", responds(200, None, 5.0));
+    // The first alert is too short for the second route, whose flush is about to remove it.
+    test.post_at(0.0, "A/a", 0.0, 10.0);
+    test.post(0, "A/b", 0.0, DAY);
+    test.until(32.0);
+    test.fleet.reload(&new).expect("valid");
+    test.until(40.0);
+    test.set_number(2, 200);
+    test.until(600.0);
+    let pages = test.messages().map(|messages| messages.matches('a').count());
+    assert_eq!(pages, [1, 1, 1], "{:?}", test.messages());
+}
+
+#[test]
 fn the_page_of_a_deferred_number_follows_a_renamed_receiver_and_reaches_nobody_else() {
     let (mut test, old) = with_deferred_number(1);
     test.fleet.reload(&old.replace("team", "other")).expect("valid");
