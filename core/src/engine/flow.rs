@@ -1319,6 +1319,11 @@ impl Engine {
     fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) -> bool {
         let id = silence.id.clone();
         let is_ignored = silence.is_for_some_receivers();
+        let has_ended = |engine: &Self| {
+            let silences = engine.state.silences().table();
+            silences.get(&id.0).is_some_and(|stored| stored.ends_at <= now.wall)
+        };
+        let had_ended = has_ended(self);
         let is_new = self.state.merge_peer_silence(now.wall, silence);
         if is_new {
             if let Some(silence) = self.state.silences().table().get(&id.0) {
@@ -1326,7 +1331,10 @@ impl Engine {
             }
             self.storage.note_silence(now.instant, self.state.silences(), &id);
             self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
-            self.report(now, &Observation::SilenceMerged(&id));
+            // A peer that only confirms an end has not expired the silence again.
+            if !(had_ended && has_ended(self)) {
+                self.report(now, &Observation::SilenceMerged(&id));
+            }
             if is_ignored {
                 self.warn_ignored(&id);
             }

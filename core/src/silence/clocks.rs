@@ -17,9 +17,6 @@ use crate::time::Timestamp;
 /// How far ahead an expiry is stored as it is. Every network has small differences.
 const AHEAD_MAX: Duration = Duration::from_secs(30);
 
-/// How long after its end an expired silence is written. An expiry sets both times to the present.
-const EXPIRY_WRITE_TIME: Duration = Duration::from_secs(1);
-
 /// Returns the version to merge for a peer's `original`, unless the `stored` one stands for it.
 pub(super) fn version_to_store(
     now: Timestamp,
@@ -27,8 +24,9 @@ pub(super) fn version_to_store(
     original: Silence,
 ) -> Option<Silence> {
     let Silence { starts_at, ends_at, updated_at, .. } = original;
-    let is_expiry = (ends_at..ends_at + EXPIRY_WRITE_TIME).contains(&updated_at);
-    if updated_at <= now || !is_expiry {
+    // This includes the provisional version of a third member, whose clock may be ahead too.
+    let is_expiry = ends_at <= updated_at;
+    if ends_at <= now || !is_expiry {
         return Some(original);
     }
     let provisional = Silence {
@@ -38,10 +36,10 @@ pub(super) fn version_to_store(
         ..original.clone()
     };
     let is_stored = stored.is_some_and(|stored| {
-        stored.updated_at == provisional.updated_at && stored.state(now) == State::Expired
+        stored.updated_at >= provisional.updated_at && stored.state(now) == State::Expired
     });
     if is_stored {
         return None;
     }
-    Some(if updated_at > now + AHEAD_MAX { provisional } else { original })
+    Some(if ends_at > now + AHEAD_MAX { provisional } else { original })
 }

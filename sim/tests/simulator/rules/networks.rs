@@ -177,6 +177,38 @@ fn a_silence_that_is_expired_at_a_fast_clock_ends_everywhere() {
 }
 
 #[test]
+fn an_expiry_ends_a_silence_among_three_different_clocks() {
+    let mut test = Test::new(3, &config("", ""), &[]);
+    let [middle, fast] = [1, 2].map(|member| test.fleet.host(member));
+    test.fleet.world.clock_mut(middle).forward(Duration::from_secs(3600));
+    test.fleet.world.clock_mut(fast).forward(Duration::from_secs(7200));
+    // Each round has other times, and so another order of the provisional versions.
+    for round in 1..=20 {
+        let silence = test.fleet.silence(0, "A", DAY).expect("it is valid");
+        test.until(f64::from(round) * 100.0 - 90.3);
+        test.fleet.expire(2, &silence).expect("it is known");
+        test.until(f64::from(round) * 100.0);
+        for member in 0..3 {
+            let now = test.fleet.world.wall(test.fleet.host(member));
+            assert!(test.silence_at(member, &silence).ends_at <= now, "{round}, {member}");
+        }
+    }
+}
+
+#[test]
+fn expiring_a_silence_that_has_ended_adds_nothing_to_the_history_of_a_peer() {
+    let mut test = Test::new(2, &config("", ""), &[]);
+    let silence = test.fleet.silence(1, "A", 30.0).expect("it is valid");
+    test.until(60.0);
+    let mentions = |test: &mut Test| test.get("/api/v2/history").matches(&*silence).count();
+    let before = mentions(&mut test);
+    test.fleet.expire(1, &silence).expect("it is known");
+    test.until(120.0);
+    assert!(before > 0);
+    assert_eq!(mentions(&mut test), before);
+}
+
+#[test]
 fn a_slow_clock_follows_an_expiry_and_changes_nothing_at_the_others() {
     let mut test = Test::new(2, &config("", ""), &[]);
     let slow = test.fleet.host(1);
