@@ -1,7 +1,8 @@
 //! Parses SMTP replies: lines with a code and a text.
 //!
 //! As in Go, the first line decides the code, and only a line with that code ends the reply. Any
-//! other line in between is text: relays paste banners and filter output there.
+//! other line in between is text: relays paste banners and filter output there. The exception is
+//! a refusal with another code after which the server waits, where Go would wait too.
 
 use alloc::{string::String, vec::Vec};
 use core::mem;
@@ -67,8 +68,16 @@ impl Buffer {
                 (None, None) if line.trim_ascii().is_empty() => {}
                 (None, None) => return Err(ReplyError::MissingCode),
                 (Some(reply), None) => reply.lines.push(printable(line)),
-                (Some(reply), Some(coded)) if coded.code != reply.code => {
-                    reply.lines.push(printable(line));
+                (Some(so_far), Some(coded)) if coded.code != so_far.code => {
+                    let is_refusal =
+                        matches!(coded.code, 400..600) && coded.separator == Some(b' ');
+                    if is_refusal && used == self.0.len() {
+                        so_far.code = coded.code;
+                        so_far.lines.push(printable(coded.text));
+                        self.0.clear();
+                        return Ok(reply);
+                    }
+                    so_far.lines.push(printable(line));
                 }
                 (_, Some(CodedLine { code, separator, text })) => {
                     let so_far = reply.get_or_insert(Reply { code, lines: Vec::new() });

@@ -307,8 +307,19 @@ fn only_the_code_of_the_first_line_ends_a_reply() {
         assert_eq!(text(plain(&[first, second]).1), expected, "{split}");
     }
     let ok = "250 x\r\n";
-    let (_, result) = plain(&["220 x\r\n", ok, ok, ok, ok, "354 x\r\n", "250-x\r\n550 no"]);
+    let (_, result) = plain(&["220 x\r\n", ok, ok, ok, ok, "354 x\r\n", "550-x\r\n250 ok"]);
     assert_eq!(text(result), "delivery failure: EOF: the server closed the connection");
+}
+
+#[test]
+fn a_refusal_with_another_code_ends_a_reply_if_nothing_follows() {
+    for (greeting, expected) in [
+        ("450-greylisted\r\n451 later\r\n", "451 greylisted; later"),
+        ("220-hi\r\n421 busy\r\n", "421 hi; busy"),
+        ("554-a\r\n451 pasted\r\n554 b\r\n", "554 a; 451 pasted; b"),
+    ] {
+        assert_eq!(text(plain(&[greeting]).1), format!("create SMTP client: {expected}"));
+    }
 }
 
 #[test]
