@@ -117,9 +117,9 @@ pub(crate) enum Outcome {
 /// part [excuses](Self::excuses) it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Claim {
-    /// A start in a field or after the query. It cancels a beat, but hides no failure.
+    /// A start in a field or after the query. It cancels a beat, but hides no failed status.
     StartStatus,
-    /// A text that looks like a test or a warning of Uptime Kuma, or like an appended `/log`.
+    /// What looks like a test or a warning of Uptime Kuma, or an appended `/log` or `/run`.
     Notice,
     /// `complete` or `finished`: a success, unless another part says how the job has ended.
     Finished,
@@ -199,8 +199,8 @@ impl JobReport {
     pub(crate) fn with_appended_status(mut self, status: &str) -> Option<Self> {
         match of_status(status)? {
             Claim::Finished | Claim::Success | Claim::ServiceSuccess => {}
-            // A value can well end in `/log`, so a reported success stands beside that.
-            Claim::NoResult if status == "log" => self.add_claim("", "", Claim::Notice),
+            // A value can well end in `/log` or `/run`, so any reported result overrules those.
+            _ if matches!(status, "log" | "run") => self.add_claim("", "", Claim::Notice),
             Claim::NoResult => self.add_claim("", "", Claim::StartStatus),
             claim => self.add_claim("", "", claim),
         }

@@ -110,7 +110,7 @@ fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expecte
 fn a_slash_in_a_value_is_no_result() {
     let beats = "?net=10.20.0.0/24 ?dir=/var/log ?shard=2/4 ?dir=/var/run ?repo=/srv/borg/1 \
         ?link=https://ci/job/42 ?dir=/srv/start ?net=10.0.0.0/8?create=1 ?instance=1/0/24 \
-        ?net=10.0.0.0/8&instance=db1 ?dir=/var/log/";
+        ?net=10.0.0.0/8&instance=db1 ?dir=/var/log/ ?status=ok&dir=/run /0?dir=/run";
     let failures = "?host=db1/1 ?instance=10.0.0.1/1 ?instance=/a/b/2 ?host=/1 ?/1 \
         ?dir=/var/log/fail ?shard=2/4/error ?net=10.0.0.0/8/fail?create=1 ?repo=%2Fsrv%2F1/1 \
         ?dir=/srv&host=db1/1";
@@ -173,6 +173,7 @@ fn the_configured_texts_decide() {
         ("/start", "all GOOD, one BAD", [Nothing; 3]),
         ("?host=a/start", "all GOOD, one BAD", [Nothing; 3]),
         ("?state=run", "all GOOD", [Nothing; 3]),
+        ("?dir=/run", "all GOOD, one BAD", [Failure, Beat, Failure]),
         ("?status=Error:+none+of+it", "all GOOD", [Beat; 3]),
         ("?status=Error:+x&host=a/1", "", [Failure; 3]),
         ("?status=Completed+0+failed", "", [Nothing, Nothing, Beat]),
