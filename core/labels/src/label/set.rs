@@ -59,9 +59,11 @@ impl Labels {
     /// Returns a name's value as bytes, without the cost of a UTF-8 check.
     #[inline]
     pub fn get_bytes(&self, name: &[u8]) -> Option<&[u8]> {
-        // The first byte rules out most names without a call of `memcmp`.
-        let is_reached = |n: &[u8]| n.first() >= name.first() && n >= name;
-        self.iter_bytes().find(|(n, _)| is_reached(n)).filter(|(n, _)| *n == name).map(|(_, v)| v)
+        // The first byte and the length rule out most names without a call of `memcmp`.
+        self.iter_bytes()
+            .take_while(|(own, _)| own.first() <= name.first())
+            .find(|(own, _)| own.first() == name.first() && *own == name)
+            .map(|(_, value)| value)
     }
 
     /// Returns the pairs, sorted by name.
