@@ -11,7 +11,7 @@ use alloc::{
     vec::Vec,
 };
 
-use campana_base::wire::url::escape_query;
+use campana_base::wire::url::{escape, is_unreserved};
 
 use super::{
     Query, Response, access, acknowledgements, forecast, health, heartbeats, maintenance,
@@ -239,8 +239,8 @@ fn with_missing_peers(view: &View, response: Response) -> Response {
     let mut list = String::new();
     for MissingPeer { address, name, .. } in &view.trail.outlook.missing_peers {
         let separator = if list.is_empty() { "" } else { ", " };
-        let name = escape_query(name.as_deref().unwrap_or_default()).replace('+', "%20");
-        let item = format!("{separator}{address};name={name}");
+        let mut item = format!("{separator}{address};name=");
+        escape(&mut item, name.as_deref().unwrap_or_default(), is_unreserved);
         if list.len() + item.len() <= HEADER_BYTES_MAX {
             list.push_str(&item);
         }

@@ -152,7 +152,7 @@ impl Attempt {
 
     /// Begins an attempt that sends one request with the `http_config` of the job's integration.
     /// The integration's other settings are ignored. Any status but 2xx is a permanent failure.
-    #[deprecated(since = "0.2.0", note = "use `client::Conversation`")]
+    #[deprecated(since = "0.2.0", note = "use `client::HttpSession`")]
     pub fn of(now: Timestamp, nonce: u64, memory: Arc<SecretCache>, request: Request) -> Self {
         Self { single_request: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
     }

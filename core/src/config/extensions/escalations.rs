@@ -40,8 +40,8 @@ keys! {
         /// Period with which the first notification and all steps recur. Must exceed the last
         /// `after`.
         "repeat": "duration" => or_derived("never"),
-        /// Whether each alert has its own count, or the count runs for as long as the group has
-        /// any unattended alert.
+        /// Whether each alert has its own escalation timer, or one timer runs for as long as the
+        /// group has any unattended alert.
         "per": "string" => or("alert").one_of(&["alert", "group"]),
         /// Whether the escalation, or one of its steps, is skipped with a warning while its
         /// receiver does not exist. Otherwise that is an error.
