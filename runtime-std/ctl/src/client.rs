@@ -181,7 +181,8 @@ impl Client {
         let mut head = Request::builder().method(method).uri(&url);
         head = head.header("Accept", accepts);
         for (name, value) in &self.headers {
-            head = head.header(name, value);
+            // A string would have to be ASCII.
+            head = head.header(name, value.as_bytes());
         }
         let run = || match body {
             Some(body) => {

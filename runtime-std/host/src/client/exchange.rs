@@ -164,13 +164,14 @@ fn send(
     remaining: Option<Duration>,
 ) -> Result<Response<Body>, SendError> {
     let mut head = Request::builder().method(exchange.method).uri(exchange.url.expose());
-    // ureq would omit a default port that the URL has, and Go does not.
-    head = head.header("Host", &plan.authority);
+    // ureq would omit a default port that the URL has, and Go does not. Values are passed as bytes,
+    // because a string would have to be ASCII.
+    head = head.header("Host", plan.authority.as_bytes());
     for (name, value) in &exchange.headers {
-        head = head.header(&**name, value.expose());
+        head = head.header(&**name, value.expose().as_bytes());
     }
     if let Some(value) = plan.proxy_authorization() {
-        head = head.header("Proxy-Authorization", value.expose());
+        head = head.header("Proxy-Authorization", value.expose().as_bytes());
     }
     let unusable = |_| invalid("the request cannot be sent as HTTP");
     let response = if exchange.method == "GET" || exchange.method == "HEAD" {

@@ -48,7 +48,7 @@ fn credentials_and_headers_are_sent() {
         .expect("the directory is writable");
     fs::write(
         &path,
-        "authorization: {credentials_file: token}\nhttp_headers: {X-Scope: {values: [a, b]}}\n",
+        "authorization: {credentials_file: token}\nhttp_headers: {X-Scope: {values: [a, ü]}}\n",
     )
     .expect("the directory is writable");
     let flag = format!("--http.config.file={}", path.display());
@@ -56,7 +56,7 @@ fn credentials_and_headers_are_sent() {
     assert_eq!((result.code, result.err.as_str()), (0, ""));
     let head = head.to_lowercase();
     assert!(head.contains("authorization: bearer t0ken\r\n"), "{head}");
-    assert!(head.contains("x-scope: a\r\n") && head.contains("x-scope: b\r\n"), "{head}");
+    assert!(head.contains("x-scope: a\r\n") && head.contains("x-scope: ü\r\n"), "{head}");
     let refused = |text: &str, url: &str| {
         fs::write(&path, text).expect("the directory is writable");
         let url = format!("--alertmanager.url={url}");

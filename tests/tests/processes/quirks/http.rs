@@ -188,6 +188,7 @@ fn request_rows() -> Vec<Row> {
     let to_self = send("HTTP/1.1 302 Found\r\nLocation: /hook\r\nContent-Length: 0\r\n\r\n");
     let mut long_token = Row::new("long-token", Transport::Plain, ok());
     long_token.http_config["authorization"] = json!({"credentials": "a".repeat(12_000)});
+    long_token.http_config["http_headers"] = json!({"Team": {"values": ["Zürich"]}});
     vec![
         long_token,
         Row {
@@ -274,6 +275,7 @@ fn assert_head_is_that_of_go(row: &Row) {
         "Authorization: Bearer TOKEN",
         &format!("Content-Length: {}", request.body.len()),
         "Content-Type: application/json",
+        "Team: Zürich",
     ];
     assert_eq!(lines, expected);
 }
