@@ -9,7 +9,8 @@ use crate::Subject;
 /// The conditions that all results of a run have in common.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
-    /// The revision that campana's binaries report.
+    /// The version and the revision that campana's binaries report.
+    pub(crate) version: String,
     pub(crate) commit: String,
     /// Whether `campana` is linked statically.
     pub(crate) is_static: bool,
@@ -35,6 +36,7 @@ impl Origin {
         }
         let binary = fs::read(&campana.path).map_err(|e| format!("cannot read campana: {e}"))?;
         Ok(Self {
+            version: version_field(&campana.path, "version ")?,
             commit,
             // A dynamically linked binary names its loader in the first page.
             is_static: !binary.windows(4).take(4096).any(|bytes| bytes == b"/ld-"),

@@ -14,8 +14,8 @@ To measure statically linked binaries, set `CAMPANA_BIN` to the `bin` directory 
 [archive](INSTALL.md).
 
 Unless stated otherwise, the servers take turns, and a value is the median of three rounds;
-[benchmarks.json](benchmarks.json) has every round. Small differences are noise. Memory is the
-resident set size. Alerts have ten labels and two 100-byte annotations.
+[benchmarks.json](benchmarks.json) has every round and the commits. Small differences are noise.
+Memory is the resident set size. Alerts have ten labels and two 100-byte annotations.
 
 Flags are the defaults, except for `--log.level=warn`, clustering only where stated, and campana's
 `--dispatch.warm-up=0s`. campana's journal and history are on. Clients and receivers share the
@@ -32,9 +32,11 @@ pub(crate) fn render(results: &Results) -> String {
     if rows().any(|row| Implementation::ALL.iter().any(|&it| results.median(row, it).is_none())) {
         text += "\n**This run is incomplete.** A dash marks a value that was not measured.\n";
     }
-    let cheaper: String = rows().filter_map(|row| cheaper_item(results, row)).collect();
+    let cheaper: String = rows().filter_map(|row| cheaper_row(results, row)).collect();
     if !cheaper.is_empty() {
-        text += "\n## Where Alertmanager is cheaper\n\nAlertmanager's value comes first.\n\n";
+        text += "\n## Where Alertmanager is cheaper\n\n\
+                 These are all the rows in which Alertmanager wins. The sections below explain \
+                 their workloads.\n\n| Measurement | Alertmanager | campana |\n|---|--:|--:|\n";
         text += &cheaper;
     }
     let mut previous = None;
@@ -67,18 +69,18 @@ const fn runner_note(origin: &Origin) -> &'static str {
     "The clients and receivers were built without optimization, which adds to elapsed times.\n"
 }
 
-fn describe(Origin { commit, is_static, alertmanager, machine, .. }: &Origin) -> String {
+fn describe(Origin { version, is_static, alertmanager, machine, .. }: &Origin) -> String {
     let linking = if *is_static { "statically" } else { "dynamically" };
     format!(
-        "campana at commit `{commit:.8}` ({linking} linked) and Alertmanager {alertmanager}, with \
-         the same workloads on one machine:\n{machine}."
+        "campana {version} ({linking} linked) and Alertmanager {alertmanager}, with the same \
+         workloads on one machine:\n{machine}."
     )
 }
 
-fn cheaper_item(results: &Results, row: &Row) -> Option<String> {
+fn cheaper_row(results: &Results, row: &Row) -> Option<String> {
     let (theirs, ours) = results.pair(row).filter(|(theirs, ours)| theirs < ours)?;
     let [theirs, ours] = [theirs, ours].map(|value| amount(row, value));
-    (theirs != ours).then(|| format!("- {}: {theirs} against {ours}\n", row.name))
+    (theirs != ours).then(|| format!("| {} | {theirs} | {ours} |\n", row.name))
 }
 
 /// Formats a value with its unit and about three significant digits.
@@ -101,7 +103,7 @@ mod tests {
         results.set(row, Implementation::Alertmanager, vec![200.0, 1.0, 2.5]);
         results.set(row, Implementation::Campana, vec![12.34]);
         let page = render(&results);
-        assert!(page.contains(&format!("- {}: 2.50 s against 12.3 s\n", row.name)), "{page}");
+        assert!(page.contains(&format!("| {} | 2.50 s | 12.3 s |\n", row.name)), "{page}");
         assert!(page.contains(&format!("| {} | 2.50 s | 12.3 s | – |\n", row.name)), "{page}");
         assert!(page.contains("incomplete"));
         results.set(row, Implementation::Campana, vec![2.0]);
