@@ -101,8 +101,9 @@ pub(super) fn verify(
         let is_same = |listed: IpAddr| listed == address.to_canonical();
         return if leaf::addresses(certificate).any(is_same) { Ok(()) } else { Err(mismatch) };
     }
-    // webpki skips a certificate's names that end in a dot.
-    if lists(&name) {
+    // webpki skips a certificate's names that end in a dot, and rustls removes it from `connected`.
+    let as_configured = configured.filter(|name| parse(name).as_ref() == Some(connected));
+    if lists(as_configured.unwrap_or(&name)) {
         return Ok(());
     }
     match top_level_wildcard(&name).filter(|wildcard| lists(wildcard)) {
