@@ -3,7 +3,7 @@
 
 use std::{
     io,
-    net::{IpAddr, SocketAddr, ToSocketAddrs as _},
+    net::{IpAddr, SocketAddr},
 };
 
 use campana_host::pool::{Pool, SENDERS_MAX};
@@ -30,7 +30,7 @@ impl Resolver {
         let host = host.to_owned();
         self.0.run(move || {
             // The caller may have cancelled the lookup.
-            sender.try_send((&*host, port).to_socket_addrs().map(Iterator::collect)).ok();
+            sender.try_send(campana_host::names::look_up(&host, port)).ok();
         });
         found.recv().await.map_err(|_| io::Error::other("the DNS lookup was aborted"))?
     }

@@ -4,7 +4,7 @@
 use std::{
     collections::{BTreeMap, VecDeque},
     io,
-    net::{SocketAddr, TcpListener, ToSocketAddrs as _, UdpSocket},
+    net::{SocketAddr, TcpListener, UdpSocket},
     os::fd::{AsFd as _, BorrowedFd, OwnedFd},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     thread,
@@ -116,7 +116,7 @@ impl Gossip {
 
 /// Resolves a host name, which may block. An IP address resolves to itself.
 pub(crate) fn resolve(id: ResolveId, host: &str) -> Input {
-    resolved(id, (host, 0).to_socket_addrs().map(Iterator::collect))
+    resolved(id, campana_host::names::look_up(host, 0))
 }
 
 /// The thread that serves the sockets.

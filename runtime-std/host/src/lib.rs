@@ -30,6 +30,7 @@ pub mod listen;
 mod loading;
 pub mod log;
 pub mod memory;
+pub mod names;
 pub mod pool;
 pub mod process;
 mod quota;

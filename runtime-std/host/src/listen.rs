@@ -2,7 +2,7 @@
 
 use std::{
     fs, io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs as _},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener},
     time::Duration,
 };
 
@@ -127,7 +127,7 @@ fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     let needs_no_zone = |ip: &str| ip.parse().is_ok_and(|ip: Ipv6Addr| !ip.is_unicast_link_local());
     let host =
         host.split_once('%').map(|(ip, _)| ip).filter(|ip| needs_no_zone(ip)).unwrap_or(host);
-    let mut addresses: Vec<SocketAddr> = (host, port).to_socket_addrs()?.collect();
+    let mut addresses = crate::names::look_up(host, port)?;
     addresses.iter_mut().for_each(|address| address.set_ip(address.ip().to_canonical()));
     addresses.sort_by_key(SocketAddr::is_ipv6);
     Ok(addresses)

@@ -2,7 +2,7 @@
 
 use std::{
     io,
-    net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs as _},
+    net::{IpAddr, SocketAddr, TcpStream},
     sync::mpsc,
     thread,
     time::Instant,
@@ -62,7 +62,7 @@ fn look_up(host: &str, port: u16, deadline: Option<Instant>) -> Result<Vec<Socke
     let failed = |e: io::Error| send_error::lookup(host, port, &e);
     let (sender, receiver) = mpsc::sync_channel(1);
     let name = host.to_owned();
-    let resolve = move || sender.send((name, port).to_socket_addrs().map(Iterator::collect)).ok();
+    let resolve = move || sender.send(crate::names::look_up(&name, port)).ok();
     let builder = thread::Builder::new().name("names".into()).stack_size(LOOKUP_STACK);
     builder.spawn(resolve).map_err(failed)?;
     let found = match deadline {
