@@ -18,7 +18,7 @@ pub const DEFERRED: &str = "campana/deferred";
 pub const SKIPPED: &str = "campana/skipped";
 
 /// Identifies an entry: one integration of one receiver, for one aggregation group.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Key {
     /// The group's key, as `{}/{team="a"}:{alertname="B"}`.
     #[serde(deserialize_with = "deserialize_shared_str")]
@@ -31,26 +31,6 @@ pub struct Key {
     pub integration: Arc<str>,
     /// The position among the receiver's integrations of that kind.
     pub index: u32,
-}
-
-/// Keys sort by their fields, in the order of their declaration.
-impl Ord for Key {
-    fn cmp(&self, other: &Self) -> Ordering {
-        // A lookup usually ends at a key that shares its strings, and group keys are long.
-        let compare = |own: &Arc<str>, other: &Arc<str>| {
-            if Arc::ptr_eq(own, other) { Ordering::Equal } else { own.cmp(other) }
-        };
-        compare(&self.group_key, &other.group_key)
-            .then_with(|| compare(&self.receiver, &other.receiver))
-            .then_with(|| compare(&self.integration, &other.integration))
-            .then(self.index.cmp(&other.index))
-    }
-}
-
-impl PartialOrd for Key {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
 }
 
 /// `<group key>:<receiver>/<integration>/<index>`, the form peers and files use.
