@@ -7,9 +7,9 @@ use std::{
 
 use dns_lookup::{AddrFamily, AddrInfoHints, SockType, getaddrinfo};
 
-/// Whether a lookup fails as a whole if only its query for IPv6 addresses does. Some name servers
-/// refuse or drop that query, and glibc and Go then use the IPv4 addresses.
-const FAILS_WITHOUT_IPV6: bool = cfg!(target_env = "musl");
+/// Whether a lookup fails as a whole if its query for one address family does. Some name servers
+/// refuse or drop one of the two, and glibc and Go then use the addresses of the other.
+const NEEDS_BOTH_ANSWERS: bool = cfg!(target_env = "musl");
 
 /// Returns the addresses of a host, with a port. It may block.
 ///
@@ -18,14 +18,16 @@ const FAILS_WITHOUT_IPV6: bool = cfg!(target_env = "musl");
 pub fn look_up(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     match (host, port).to_socket_addrs() {
         Ok(addresses) => Ok(addresses.collect()),
-        Err(error) if FAILS_WITHOUT_IPV6 => look_up_ipv4(host, port).map_err(|_| error),
+        Err(error) if NEEDS_BOTH_ANSWERS => look_up_family(host, port, AddrFamily::Inet)
+            .or_else(|_| look_up_family(host, port, AddrFamily::Inet6))
+            .map_err(|_| error),
         Err(error) => Err(error),
     }
 }
 
-fn look_up_ipv4(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
+fn look_up_family(host: &str, port: u16, family: AddrFamily) -> io::Result<Vec<SocketAddr>> {
     let hints = AddrInfoHints {
-        address: AddrFamily::Inet.into(),
+        address: family.into(),
         socktype: SockType::Stream.into(),
         ..AddrInfoHints::default()
     };
@@ -38,9 +40,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_second_lookup_finds_only_ipv4_addresses() {
-        let found = look_up_ipv4("127.0.0.1", 25).expect("an address resolves to itself");
-        assert_eq!(found, [SocketAddr::from(([127, 0, 0, 1], 25))]);
-        assert!(look_up_ipv4("::1", 25).is_err());
+    fn a_lookup_of_one_family_finds_only_its_addresses() {
+        let find = |host, family| look_up_family(host, 25, family).ok();
+        let address = |text: &str| Some(vec![text.parse().expect("the address is valid")]);
+        assert_eq!(find("127.0.0.1", AddrFamily::Inet), address("127.0.0.1:25"));
+        assert_eq!(find("::1", AddrFamily::Inet6), address("[::1]:25"));
+        assert_eq!(find("::1", AddrFamily::Inet), None);
+        assert_eq!(find("127.0.0.1", AddrFamily::Inet6), None);
     }
 }
