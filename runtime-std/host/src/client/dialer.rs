@@ -16,11 +16,9 @@ use rustix::{
 
 use crate::{
     dial::{Race, Step},
+    names::{self, LOOKUP_STACK},
     send_error,
 };
-
-/// The stack size of a thread that waits for the system's resolver.
-const LOOKUP_STACK: usize = 256 << 10;
 
 /// Returns a blocking socket that is connected to a host; gives up at `deadline`.
 pub(super) fn connect(
@@ -62,7 +60,7 @@ fn look_up(host: &str, port: u16, deadline: Option<Instant>) -> Result<Vec<Socke
     let failed = |e: io::Error| send_error::lookup(host, port, &e);
     let (sender, receiver) = mpsc::sync_channel(1);
     let name = host.to_owned();
-    let resolve = move || sender.send(crate::names::look_up(&name, port)).ok();
+    let resolve = move || sender.send(names::look_up(&name, port)).ok();
     let builder = thread::Builder::new().name("names".into()).stack_size(LOOKUP_STACK);
     builder.spawn(resolve).map_err(failed)?;
     let found = match deadline {
