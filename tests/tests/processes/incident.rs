@@ -94,14 +94,12 @@ fn an_incident_escalates_past_a_dead_member_until_somebody_acknowledges() {
         receivers.concat()
     );
     let extensions = directory.join("extensions.yml");
-    let text = format!(
+    let escalations = format!(
         "escalations:\n- receiver: chat\n  matchers: [alertname=DatabaseDown]\n  \
-         steps: [{{after: 8s, receiver: phone}}, {{after: {}s, receiver: lead}}]\n\
-         heartbeats:\n- {{name: prometheus, matchers: [alertname=Watchdog], timeout: 25s, \
-         labels: {{severity: page}}}}\n",
+         steps: [{{after: 8s, receiver: phone}}, {{after: {}s, receiver: lead}}]\n",
         LEAD_AFTER.as_secs()
     );
-    fs::write(&extensions, text).expect("the directory is ours");
+    fs::write(&extensions, &escalations).expect("the directory is ours");
     let flag = format!("--config.extensions-file={}", extensions.display());
     let (smol, std) = (built_program("campana"), built_program("campana-std"));
     let mut a = start(&smol, "a", &config, &[], &[&flag]);
@@ -112,10 +110,18 @@ fn an_incident_escalates_past_a_dead_member_until_somebody_acknowledges() {
     wait_ready(&[&a, &b, &c]);
 
     let rest = [&b, &c];
-    let (firing, resolved) = ("firing DatabaseDown", "resolved DatabaseDown");
+    wait("Prometheus posts", &rest, SETTLE_TIMEOUT, || b.json("/api/v2/alerts") != json!([]));
+    // The timeout runs from the load of the file, and on a busy machine the start takes longer.
+    let heartbeats = "heartbeats:\n- {name: prometheus, matchers: [alertname=Watchdog], \
+                      timeout: 25s, labels: {severity: page}}\n";
+    fs::write(&extensions, escalations + heartbeats).expect("the directory is ours");
     write_rules(directory, true);
-    prometheus.signal(Signal::HUP);
-    wait("the chat is notified", &rest, SETTLE_TIMEOUT, || got(&chat) == [firing]);
+    for program in [&a.program, &b.program, &c.program, &prometheus] {
+        program.signal(Signal::HUP);
+    }
+    let (firing, resolved) = ("firing DatabaseDown", "resolved DatabaseDown");
+    wait("the chat is notified", &rest, SETTLE_TIMEOUT, || !got(&chat).is_empty());
+    assert_eq!(got(&chat), [firing]);
     let notified_at = Instant::now();
     // A member that dies before it has gossiped a delivery causes a duplicate.
     thread::sleep(PEER_TIMEOUT);
