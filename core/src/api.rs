@@ -64,6 +64,7 @@ use alloc::{
     vec::Vec,
 };
 
+pub use self::eviction::HEAD_GRACE;
 pub use self::{
     access::Denial,
     beat_body::BodyEnds,
@@ -546,5 +547,3 @@ fn not_json(head: &Head<'_>) -> Response {
     let text = format!("unsupported media type {media}, only [application/json] are allowed");
     Response::error(415, 415, &text)
 }
-
-released_names!(api);

@@ -79,5 +79,3 @@ pub const ENVIRONMENT: &[&str] = &[
     "https_proxy",
     "no_proxy",
 ];
-
-released_names!(cli);

@@ -66,6 +66,7 @@ pub use self::{
     documents::split_documents, hold::has_settings, invisible::explain as explain_invisible,
     rollback::Rollback,
 };
+pub use self::{error::CONFIG_PROBLEMS_MAX, source::CONFIG_BYTES_MAX};
 pub(crate) use self::{
     expand::Expansion,
     load::{Warnings, load_with},
@@ -398,5 +399,3 @@ pub fn built_in(has_extensions_file: bool) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests;
-
-released_names!(config);

@@ -215,5 +215,3 @@ impl DecisionLog {
 
 /// The name of the record for a notification that is due and has to wait.
 pub(crate) const WAITING: &str = "waiting";
-
-released_names!(decision_log);

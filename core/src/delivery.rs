@@ -25,6 +25,7 @@ use alloc::{
 };
 use core::time::Duration;
 
+pub use self::queue::INTEGRATION_SENDS_MAX;
 use self::{
     accounts::Accounts,
     queue::{IntegrationKey, Queues, integration_key},
@@ -779,5 +780,3 @@ impl Deliveries {
         }
     }
 }
-
-released_names!(delivery);

@@ -101,6 +101,16 @@ pub use self::{
     tracing::Served,
     turn::Execute,
 };
+#[doc(hidden)]
+pub use self::{
+    flow::FLUSHES_PER_CALL_MAX,
+    history::HISTORY_FILE_BYTES,
+    recorder::webhook::{
+        EVENT_BATCH_BYTES, EVENT_BATCH_MAX, EVENT_BATCH_WAIT, EVENT_POST_TIMEOUT, EVENT_POST_TRIES,
+        EVENT_POST_WAIT, EVENT_WORKERS,
+    },
+    scheduler::shutdown::SHUTDOWN_GRACE,
+};
 #[doc(inline)]
 pub use crate::{
     cli::{Capability, Settings},

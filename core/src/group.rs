@@ -148,5 +148,3 @@ pub struct FlushResult {
     /// The group, if it was removed.
     pub gone: Option<Group>,
 }
-
-released_names!(group);

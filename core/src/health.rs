@@ -447,8 +447,6 @@ pub fn kept(table: &Table) -> Vec<StoredHealth> {
         .collect()
 }
 
-released_names!(health);
-
 #[cfg(test)]
 mod tests {
     use alloc::vec;

@@ -38,6 +38,7 @@ use alloc::{format, string::String};
 
 use crate::persist::HistoryFile;
 
+pub use self::detail::HISTORY_WAIT;
 pub(crate) use self::{
     coverage::{FileSpan, gaps},
     format::TICK,
@@ -82,5 +83,3 @@ pub fn identify_file(name: &str, bytes: u64, head: &[u8]) -> Option<HistoryFile>
     let began = format::began(head).ok()?;
     Some(HistoryFile { number: number_of(name)?, bytes, began })
 }
-
-released_names!(history);

@@ -20,7 +20,7 @@
 //! | Forecast notifications in virtual time | [`simulation`] |
 //!
 //! The other public modules are hidden from this documentation. They serve campana's own programs,
-//! and their released paths keep working. The released `Node` is an adapter over the engine.
+//! and can change in any version.
 //!
 //! # Contract
 //!
@@ -64,10 +64,6 @@
 
 extern crate alloc;
 
-// First, because other modules call its macro.
-#[macro_use]
-mod compat;
-
 // The documented API.
 
 pub mod engine;
@@ -102,8 +98,8 @@ pub use self::{
     silence::{Draft as SilenceDraft, Silence},
 };
 
-// Public for campana's programs and for released paths. Clippy sees the modules unhidden, because
-// `missing_docs` skips hidden items.
+// Public for campana's programs. Clippy sees the modules unhidden, because `missing_docs` skips
+// hidden items.
 
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod access;
@@ -131,12 +127,9 @@ pub mod inhibit;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod interval;
 #[cfg_attr(not(clippy), doc(hidden))]
-pub mod limits;
-#[cfg_attr(not(clippy), doc(hidden))]
 pub mod metrics;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod nflog;
-
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod on_call;
 #[cfg_attr(not(clippy), doc(hidden))]
@@ -159,16 +152,11 @@ pub use campana_client::{client, schema};
 #[doc(hidden)]
 pub use campana_gossip::cluster;
 #[doc(hidden)]
+pub use campana_integrations::notify;
+#[doc(hidden)]
 pub use campana_template::template;
 #[doc(hidden)]
 pub use campana_yaml::yaml;
-
-#[doc(hidden)]
-pub mod notify {
-    pub use campana_integrations::notify::*;
-
-    pub use crate::compat::notify::*;
-}
 
 // Private.
 
@@ -176,5 +164,3 @@ mod request;
 mod work;
 
 use campana_base::{instrument, word};
-
-released_names!(crate);

@@ -379,18 +379,6 @@ impl Metrics {
         self.processing.count += count;
     }
 
-    /// Records one alert that was routed to its groups, and how long that took.
-    #[deprecated(since = "0.2.0", note = "use `record_processed_many`")]
-    pub fn record_processed(&mut self, seconds: f64) {
-        self.processing.observe(seconds);
-    }
-
-    /// Records a group that was not created because there are too many.
-    #[deprecated(since = "0.2.0", note = "the node never calls it")]
-    pub fn record_group_limited(&mut self) {
-        self.group_limit_reached.increase();
-    }
-
     /// Records an I/O result for a cancelled or unknown request.
     pub fn record_ignored_input(&mut self) {
         self.ignored_inputs.increase();
@@ -408,5 +396,3 @@ impl Metrics {
         page.write_text(&[], out);
     }
 }
-
-released_names!(metrics);

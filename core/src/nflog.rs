@@ -4,7 +4,7 @@
 //! expired ones. [`dedup`] compares an entry with a group and decides whether, and why, to notify.
 //! [`notified`] has the typed form of an entry, and `codec` converts it for the disk and for peers.
 
-pub(crate) mod codec;
+pub mod codec;
 pub mod dedup;
 pub(crate) mod group_key;
 pub(crate) mod hashes;
@@ -24,5 +24,3 @@ pub(crate) use self::{
     notified::Notified,
     pending::{FollowUp, Pending},
 };
-
-released_names!(nflog);

@@ -43,7 +43,7 @@ pub use self::{
     journal::{AckCondition, Append, Journal, Sync, Urgency, generation_of},
     lazy_file::{LazyFile, ReadError},
     record::{GroupMark, GroupState, Record, Refreshed},
-    recover::{is_state, recover, recover_after, recover_lazily},
+    recover::{is_state, recover, recover_lazily},
     schedule::{Round, Schedule},
     space::Volume,
     stream::decode_stream,
@@ -306,5 +306,3 @@ pub fn decode(file: &[u8]) -> Result<Saved, String> {
     };
     saved.map_err(|e| format!("cannot decode the checkpoint: {e}"))
 }
-
-released_names!(persist);

@@ -160,5 +160,3 @@ pub fn simulation_settings(settings: &Settings) -> Settings {
     settings.history_retention = Duration::ZERO;
     settings
 }
-
-released_names!(simulation);

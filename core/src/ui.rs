@@ -313,13 +313,3 @@ impl Page {
         }
     }
 }
-
-/// Returns why an alert was or was not notified, as JSON; `None` if there is no such alert.
-///
-/// This is the response of `GET /api/v2/alerts/{fingerprint}/explain` without `forecast`.
-#[deprecated(since = "0.2.0", note = "use `View::why` or the API's `explain` endpoint")]
-pub fn explain(view: &View, now: Timestamp, fingerprint: &str) -> Option<String> {
-    crate::view::explain::explain(view, now, fingerprint, None, |_, _| {})
-}
-
-released_names!(ui);

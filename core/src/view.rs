@@ -158,5 +158,3 @@ impl Muting {
         self.inhibited_by.is_some() || !self.silenced_by.is_empty()
     }
 }
-
-released_names!(view);

@@ -25,7 +25,7 @@ use std::{
 
 use async_io::{Async, Timer};
 use campana_core::{
-    api::Site, engine::Engine, event::Event, limits::SHUTDOWN_GRACE, metrics::Traffic,
+    api::Site, engine::Engine, engine::SHUTDOWN_GRACE, event::Event, metrics::Traffic,
 };
 use campana_host::{
     event_loop::Resources,

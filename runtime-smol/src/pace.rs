@@ -20,7 +20,7 @@ use std::{
 };
 
 use async_io::{Async, Timer};
-use campana_core::{api::ConnectionState, limits::HEAD_GRACE, time};
+use campana_core::{api::ConnectionState, api::HEAD_GRACE, time};
 use campana_host::{
     clock::Clock,
     listen::{HEADER_WAIT, IDLE_WAIT, WRITE_WAIT},

@@ -12,11 +12,11 @@ use std::{
 };
 
 use campana_core::{
+    cluster::{GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX},
     cluster::{StreamCommand, StreamEvent},
     engine::Input,
     event::Event,
     id::{ResolveId, StreamId},
-    limits::{GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX},
 };
 use campana_host::{
     gossip::{Sockets, Tls, canonical, for_socket_family, resolved},

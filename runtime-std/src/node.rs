@@ -13,9 +13,9 @@ use std::{
 use campana_core::{
     client::{Exchange, HttpResponse, SendError, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
+    engine::SHUTDOWN_GRACE,
     engine::{Engine, Input, RequestResult, Snapshot},
     id::{ResolveId, SendId, StreamId},
-    limits::SHUTDOWN_GRACE,
     time::Instant,
 };
 use campana_host::{

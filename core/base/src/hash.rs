@@ -115,8 +115,6 @@ pub fn config_hash(text: &[u8]) -> u64 {
     u64::from_le_bytes(first)
 }
 
-released_names!(hash);
-
 #[cfg(test)]
 mod tests {
     use alloc::string::ToString as _;

@@ -90,12 +90,6 @@ impl ReadId {
     pub const fn requester(self) -> Requester {
         Requester::of(self.0)
     }
-
-    #[deprecated(note = "renamed to `requester`")]
-    #[doc(hidden)]
-    pub const fn asker(self) -> Requester {
-        self.requester()
-    }
 }
 
 impl SendId {
@@ -109,12 +103,6 @@ impl SendId {
     #[inline]
     pub const fn requester(self) -> Requester {
         Requester::of(self.0)
-    }
-
-    #[deprecated(note = "renamed to `requester`")]
-    #[doc(hidden)]
-    pub const fn asker(self) -> Requester {
-        self.requester()
     }
 }
 
@@ -176,5 +164,3 @@ impl Counter {
         self.0
     }
 }
-
-released_names!(id);

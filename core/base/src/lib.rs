@@ -7,16 +7,11 @@
 
 extern crate alloc;
 
-// First, because other modules call its macro.
-#[macro_use]
-mod compat;
-
 pub mod cow;
 pub mod event;
 pub mod hash;
 pub mod id;
 pub mod instrument;
-pub mod limits;
 pub mod map;
 pub mod rng;
 pub mod time;

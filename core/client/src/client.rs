@@ -41,5 +41,3 @@ pub use self::{
     secret::{Environment, Secret, SecretSource},
     session::{HttpSession, SessionInput},
 };
-
-released_names!(client);

@@ -7,12 +7,7 @@
 
 extern crate alloc;
 
-// First, because other modules call its macro.
-#[macro_use]
-mod compat;
-
 pub mod client;
-pub mod limits;
 pub mod schema;
 pub mod wire;
 

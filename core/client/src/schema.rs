@@ -111,5 +111,3 @@ pub fn join(directory: &str, path: &str) -> String {
         (false, path) => path,
     }
 }
-
-released_names!(schema);

@@ -119,6 +119,12 @@ pub use self::{
         TlsStats, Traffic,
     },
 };
+pub use self::{
+    dial::GOSSIP_DIALS_MAX,
+    gossip::GOSSIP_BULK_STREAMS_MAX,
+    streams::GOSSIP_STREAMS_MAX,
+    tls::{GOSSIP_PIPE_PACKETS_MAX, GOSSIP_PIPES_MAX},
+};
 use crate::{
     event::Event,
     id::{Counter, ResolveId, StreamId, WorkId},
@@ -950,5 +956,3 @@ fn ulid(now: Now, rng: &mut Rng) -> String {
     let number = (millis << 80) | random;
     (0..26).rev().map(|i| char::from(DIGITS[(number >> (5 * i)) as usize & 31])).collect()
 }
-
-released_names!(cluster);

@@ -7,12 +7,7 @@
 
 extern crate alloc;
 
-// First, because other modules call its macro.
-#[macro_use]
-mod compat;
-
 pub mod cluster;
-pub mod limits;
 pub mod wire;
 
 use campana_base::{event, hash, id, instrument, map, rng, time, timer};

@@ -7,11 +7,6 @@
 
 extern crate alloc;
 
-// First, because other modules call its macro.
-#[macro_use]
-mod compat;
-
-pub mod limits;
 pub mod nflog;
 pub mod notify;
 

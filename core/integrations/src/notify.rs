@@ -130,5 +130,3 @@ pub use self::{
     news::{News, NewsKind},
     webhook::WebhookConfig,
 };
-
-released_names!(notify);

@@ -7,13 +7,8 @@
 
 extern crate alloc;
 
-// First, because other modules call its macro.
-#[macro_use]
-mod compat;
-
 pub mod alert;
 pub mod echo;
 pub mod label;
-pub mod limits;
 
 use campana_base::{hash, map, time, word};

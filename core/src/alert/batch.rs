@@ -3,8 +3,8 @@
 //! The connection's task decodes, validates, sorts and fingerprints; the event loop then only
 //! compares bytes. Refreshing a known alert therefore allocates nothing on the event loop.
 
-use alloc::{boxed::Box, sync::Arc, vec::Vec};
-use core::{any::Any, ops::Range};
+use alloc::{boxed::Box, vec::Vec};
+use core::ops::Range;
 
 use crate::{
     hash::{Fingerprint, fnv1a, fnv1a_each},
@@ -20,8 +20,6 @@ pub(super) const HASH_LANES: usize = 4;
 pub struct AlertBatch {
     bytes: Vec<u8>,
     posted: Vec<Posted>,
-    /// A request of another kind, which the released `Call` has no variant for.
-    attachment: Option<Arc<dyn Any + Send + Sync>>,
 }
 
 /// One posted alert: the ranges of its strings in the buffer, and the times the client gave.
@@ -65,16 +63,6 @@ impl AlertBatch {
         batch
     }
 
-    /// Creates an empty batch that carries another request.
-    pub(crate) fn attached(attachment: Arc<dyn Any + Send + Sync>) -> Self {
-        Self { attachment: Some(attachment), ..Self::new() }
-    }
-
-    #[inline]
-    pub(crate) fn attachment(&self) -> Option<&(dyn Any + Send + Sync)> {
-        self.attachment.as_deref()
-    }
-
     /// Makes an empty batch.
     pub fn new() -> Self {
         Self::default()
@@ -86,7 +74,7 @@ impl AlertBatch {
         // For other bodies the buffers grow as needed.
         let length = length.min(64 << 10);
         let (bytes, posted) = (Vec::with_capacity(length), Vec::with_capacity(length / 512));
-        Self { bytes, posted, attachment: None }
+        Self { bytes, posted }
     }
 
     /// Adds an alert; empties both builders.

@@ -40,8 +40,6 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
 pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> Option<Response> {
     let (outcome, record) = match result {
         Ok(request::Response::Acknowledged(id)) => (Outcome::ACKNOWLEDGED, Some(&**id)),
-        // The replies of the released `Node` report an acknowledgement as a silence.
-        Ok(request::Response::SilenceStored(id)) => (Outcome::ACKNOWLEDGED, Some(&*id.0)),
         Ok(request::Response::Escalated(it)) => (Outcome::ESCALATED, Some(&*it.id)),
         Ok(_) => (Outcome::UNACKNOWLEDGED, None),
         Err(RequestError::NotFound) => (Outcome::NOT_FOUND, None),

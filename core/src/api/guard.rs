@@ -15,11 +15,11 @@ use crate::{client::Secret, config::Web, time::Instant};
 
 /// Maximum verified basic auth passwords that are cached, because bcrypt is slow. The oldest one is
 /// evicted, and verified again at its next use.
-pub const WEB_PASSWORDS_CACHED_MAX: usize = 100;
+pub(crate) const WEB_PASSWORDS_CACHED_MAX: usize = 100;
 
 /// Maximum basic auth passwords queued for verification, which is sequential; further requests get
 /// status 503. At the usual bcrypt cost, the last one waits five seconds.
-pub const WEB_PASSWORDS_QUEUED_MAX: usize = 64;
+pub(crate) const WEB_PASSWORDS_QUEUED_MAX: usize = 64;
 
 /// The salt and digest of a bcrypt hash whose password is unknown. Used for nonexistent users.
 const DUMMY_HASH: &str = "$Dz0kVYQvK1rq3oT8b5nJYuQ7wXh2mCfE9aLsGiR4tUyPpOlKjHgSe";

@@ -13,7 +13,7 @@ use crate::{
 
 /// Maximum integrations with health metrics in a scrape. If there are more, unhealthy ones are
 /// shown.
-pub const HEALTH_SERIES_MAX: usize = 1000;
+pub(crate) const HEALTH_SERIES_MAX: usize = 1000;
 
 /// Lists the integrations of all receivers in use, in configuration order.
 pub(super) fn health(view: &View, now: Timestamp) -> String {

@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// Maximum history events per response; older ones are requested with `skip`.
-pub const HISTORY_EVENTS_MAX: usize = 10_000;
+pub(crate) const HISTORY_EVENTS_MAX: usize = 10_000;
 
 /// Maximum bytes of the events or episodes in a response. Older ones are left out, and `unread`
 /// says so.

@@ -11,7 +11,7 @@ use crate::{label::quote::quote, word};
 
 /// Maximum nesting depth of a JSON body. Valid requests are four levels deep; a body over the limit
 /// is rejected before it can exhaust the stack.
-pub const JSON_DEPTH_MAX: usize = 64;
+pub(crate) const JSON_DEPTH_MAX: usize = 64;
 
 /// A parse error, worded as in Go.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -12,17 +12,18 @@ use proptest::prelude::*;
 
 use super::{history::Resource, mount::Mount, *};
 use crate::{
-    cli::{Features, Options, resolve_external_url},
+    cli::{ExternalUrl, Features, Settings},
     label::Mode,
-    silence::{NotFound, SetError},
+    request::{RequestError, Response as Done},
+    silence::SetError,
 };
 
 const JSON: (&str, &str) = ("Content-Type", "application/json");
 
 fn site_at(url: &str) -> Site {
-    let options = Options { web_external_url: Some(url.to_owned()), ..Options::default() };
-    let external = resolve_external_url(&options, "host", 9093).expect("a valid URL");
-    Site::new(&options, &external, 4)
+    let settings = Settings { web_external_url: Some(url.to_owned()), ..Settings::default() };
+    let external = ExternalUrl::resolve(&settings, "host", 9093).expect("a valid URL");
+    Site::with_settings(&settings, &external, 4)
 }
 
 fn site() -> Site {
@@ -41,8 +42,8 @@ fn head<'a>(
 fn send(site: &Site, head: &Head<'_>, body: &[u8]) -> Response {
     match site.admit(head) {
         Admit::Respond(response) => response,
-        Admit::Read { .. } => match site.handle(head, body).action {
-            Action::Respond(response) => response,
+        Admit::Read { .. } => match site.route(head, body, None).action {
+            Next::Respond(response) => response,
             action => panic!("{} {}: {action:?}", head.method, head.target),
         },
     }
@@ -161,15 +162,6 @@ fn posts_are_refused_with_alertmanagers_bodies() {
 }
 
 #[test]
-fn a_server_on_the_released_node_refuses_newer_requests() {
-    for status in ["start", "fail", "137"] {
-        assert_eq!(get(&format!("/api/v2/heartbeats/job/{status}")).status, 501, "{status}");
-    }
-    let beat = site().handle(&head("GET", "/api/v2/heartbeats/job/0", &[]), b"");
-    assert!(matches!(beat.action, Action::Call(_)));
-}
-
-#[test]
 fn assets_are_resent_only_if_changed() {
     let asset = crate::ui::asset("app.js").expect("it is there");
     let whole = page::asset(asset);
@@ -178,10 +170,10 @@ fn assets_are_resent_only_if_changed() {
     let ask = |tag: &str| {
         let headers = [("If-None-Match", tag)];
         let head = Head { method: "GET", target: "/assets/app.js", headers: &headers };
-        site().handle(&head, b"").action
+        site().route(&head, b"", None).action
     };
-    assert!(matches!(ask(tag), Action::Respond(known) if known.status == 304));
-    assert!(matches!(ask("W/\"other\""), Action::Query(_)));
+    assert!(matches!(ask(tag), Next::Respond(known) if known.status == 304));
+    assert!(matches!(ask("W/\"other\""), Next::Query(_)));
 }
 
 #[test]
@@ -349,18 +341,21 @@ fn requests_without_a_preflight_change_nothing() {
         assert!(text(&response).contains("--web.cors.origin"), "{}", text(&response));
         let own = [("Origin", "http://localhost:9093")];
         for headers in [&[][..], &own] {
-            let handled = site.handle(&head("POST", target, headers), b"");
-            assert!(matches!(handled.action, Action::Call(Call::Reload { .. })), "{headers:?}");
+            let handled = site.route(&head("POST", target, headers), b"", None);
+            assert!(
+                matches!(handled.action, Next::Request(None, request::Request::Reload { .. })),
+                "{headers:?}"
+            );
         }
     }
 }
 
 #[test]
 fn an_origin_that_is_allowed_may_use_the_api() {
-    let options =
-        Options { web_cors_origin: Some("https://ui.example".to_owned()), ..Options::default() };
-    let external = resolve_external_url(&options, "host", 9093).expect("a valid URL");
-    let site = Site::new(&options, &external, 4);
+    let settings =
+        Settings { web_cors_origin: Some("https://ui.example".to_owned()), ..Settings::default() };
+    let external = ExternalUrl::resolve(&settings, "host", 9093).expect("a valid URL");
+    let site = Site::with_settings(&settings, &external, 4);
     let response = send(&site, &head("GET", "/api/v2/nope", &[ORIGIN]), b"");
     assert_eq!(permissions(&response), ["https://ui.example"]);
     assert_eq!(value(&response, "Vary"), Some("Origin"));
@@ -380,8 +375,8 @@ fn an_origin_that_is_allowed_may_use_the_api() {
         let response = send(&site, &head(method, target, &[ORIGIN]), b"");
         assert_eq!(permissions(&response), [""; 0], "{target}");
     }
-    let reload = site.handle(&head("POST", "/-/reload", &[ORIGIN]), b"");
-    assert!(matches!(reload.action, Action::Call(Call::Reload { .. })));
+    let reload = site.route(&head("POST", "/-/reload", &[ORIGIN]), b"", None);
+    assert!(matches!(reload.action, Next::Request(None, request::Request::Reload { .. })));
 }
 
 #[test]
@@ -418,44 +413,44 @@ fn redirects_lead_to_the_canonical_path() {
 }
 
 #[test]
-fn replies_are_converted_to_responses() {
+fn results_are_converted_to_responses() {
     let site = site();
     let alerts = head("POST", "/api/v2/alerts", &[]);
-    let respond = |reply| {
-        let response = site.reply(&alerts, reply);
+    let respond = |result| {
+        let response = site.respond(&alerts, result);
         (response.status, text(&response).to_owned())
     };
-    assert_eq!(respond(Reply::AlertsPosted(Vec::new())), (200, String::new()));
+    assert_eq!(respond(Ok(Done::AlertsPosted(Vec::new()))), (200, String::new()));
     let errors = ["a<b".to_string(), "c\"".to_string()].to_vec();
-    assert_eq!(respond(Reply::AlertsPosted(errors)), (400, "\"a<b\\nc\\\"\"\n".to_owned()));
+    assert_eq!(respond(Ok(Done::AlertsPosted(errors))), (400, "\"a<b\\nc\\\"\"\n".to_owned()));
     assert_eq!(
-        respond(Reply::SilencePut(Ok(Id::from("x-1")))),
+        respond(Ok(Done::SilenceStored(Id::from("x-1")))),
         (200, "{\"silenceID\":\"x-1\"}\n".to_owned())
     );
     assert_eq!(
-        respond(Reply::SilencePut(Err(SetError::NotFound))),
+        respond(Err(RequestError::Silence(SetError::NotFound))),
         (404, "\"silence not found\"\n".to_owned())
     );
     assert_eq!(
-        respond(Reply::SilencePut(Err(SetError::TooMany { count: 3, limit: 2 }))),
+        respond(Err(RequestError::Silence(SetError::TooMany { count: 3, limit: 2 }))),
         (400, "\"exceeded maximum number of silences: 3 (limit: 2)\"\n".to_owned())
     );
     assert_eq!(
-        respond(Reply::SilencesPut([Ok(Id::from("x")), Err("a<b".to_owned())].to_vec())),
+        respond(Ok(Done::SilencesImported([Ok(Id::from("x")), Err("a<b".to_owned())].to_vec()))),
         (
             200,
             "{\"silenceIDs\":[\"x\",\"\"],\"errors\":[{\"index\":1,\"message\":\"a<b\"}]}\n"
                 .to_owned()
         )
     );
-    assert_eq!(respond(Reply::SilenceExpired(Err(NotFound))), (404, String::new()));
-    assert_eq!(respond(Reply::Reloaded(Ok(()))), (200, String::new()));
+    assert_eq!(respond(Err(RequestError::NotFound)), (404, String::new()));
+    assert_eq!(respond(Ok(Done::Reloaded(None))), (200, String::new()));
     assert_eq!(
-        respond(Reply::ReloadedWithWarnings("f:1:1: a\nf:2:1: b".to_owned())),
+        respond(Ok(Done::Reloaded(Some("f:1:1: a\nf:2:1: b".to_owned())))),
         (200, "The new configuration is active. Warnings:\nf:1:1: a\nf:2:1: b\n".to_owned())
     );
     assert_eq!(
-        respond(Reply::Reloaded(Err("x".to_owned()))),
+        respond(Err(RequestError::Reload("x".to_owned()))),
         (500, "failed to reload config: x\n".to_owned())
     );
     let timed = Site { timeout: Some(Duration::from_secs(5)), ..site.clone() };
@@ -468,23 +463,23 @@ fn replies_are_converted_to_responses() {
 
 #[test]
 fn warnings_and_rejections_are_logged() {
-    let handled = site().handle(&head("GET", "/api/v2/alerts?filter=a%3Db+c", &[]), b"");
+    let handled = site().route(&head("GET", "/api/v2/alerts?filter=a%3Db+c", &[]), b"", None);
     assert!(matches!(&*handled.events, [Event::MatcherWarning { input, .. }] if input == "a=b c"));
-    let handled = site().handle(&head("GET", "/api/v1/status", &[]), b"");
+    let handled = site().route(&head("GET", "/api/v1/status", &[]), b"", None);
     assert!(matches!(&*handled.events, [Event::ApiV1Used { .. }]));
-    let handled = site().handle(&head("POST", "/api/v2/alerts", &[JSON]), b"[");
+    let handled = site().route(&head("POST", "/api/v2/alerts", &[JSON]), b"[", None);
     assert!(matches!(&*handled.events, [Event::RequestRefused { code: 400, .. }]));
 }
 
 #[test]
 fn modes_come_from_the_features() {
-    let options = Options {
+    let settings = Settings {
         features: Features { classic_mode: true, ..Features::default() },
         web_timeout: Some(Duration::ZERO),
-        ..Options::default()
+        ..Settings::default()
     };
-    let external = resolve_external_url(&options, "host", 9093).expect("a valid URL");
-    let site = Site::new(&options, &external, 64);
+    let external = ExternalUrl::resolve(&settings, "host", 9093).expect("a valid URL");
+    let site = Site::with_settings(&settings, &external, 64);
     assert_eq!((site.mode, site.get_max(), site.timeout()), (Mode::Classic, 64, None));
 }
 
@@ -516,8 +511,8 @@ proptest! {
         let target = format!("{target}{more}");
         let head = Head { method, target: &target, headers: &[JSON] };
         let _ = site.admit(&head);
-        let handled = site.handle(&head, &body);
-        if let Action::Respond(response) = handled.action {
+        let handled = site.route(&head, &body, None);
+        if let Next::Respond(response) = handled.action {
             let known = response.handler.is_empty()
                 || crate::metrics::handler_label(&response.handler).is_some();
             prop_assert!(known, "{}", response.handler);
@@ -658,12 +653,16 @@ fn the_description_has_every_operation_and_no_other() {
 }
 
 fn site_behind_proxy(url: &str) -> Site {
-    let options = Options {
+    let settings = Settings {
         web_external_url: Some(url.to_owned()),
         web_route_prefix: Some("/".to_owned()),
-        ..Options::default()
+        ..Settings::default()
     };
-    Site::new(&options, &resolve_external_url(&options, "host", 9093).expect("a valid URL"), 4)
+    Site::with_settings(
+        &settings,
+        &ExternalUrl::resolve(&settings, "host", 9093).expect("a valid URL"),
+        4,
+    )
 }
 
 #[test]

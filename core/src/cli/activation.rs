@@ -5,7 +5,7 @@ use core::ops::Range;
 
 /// Maximum sockets that a service manager may pass by socket activation. A larger `LISTEN_FDS` is
 /// probably a mistake, and fails the start.
-pub const ACTIVATED_SOCKETS_MAX: u32 = 64;
+pub(crate) const ACTIVATED_SOCKETS_MAX: u32 = 64;
 
 /// The first file descriptor that the service manager passes.
 const FIRST_FD: i32 = 3;

@@ -41,14 +41,10 @@ pub struct Flag {
     pub required: bool,
     /// Whether help and completions omit the flag.
     pub hidden: bool,
-    /// The reason why the feature of the flag is not implemented. Nothing reads it.
-    #[deprecated(note = "it has no effect")]
-    pub missing: Option<&'static str>,
 }
 
 impl Flag {
     /// Creates an optional, non-repeatable flag.
-    #[allow(deprecated)]
     pub const fn new(
         name: &'static str,
         kind: Kind,
@@ -65,7 +61,6 @@ impl Flag {
             repeatable: false,
             required: false,
             hidden: false,
-            missing: None,
         }
     }
 

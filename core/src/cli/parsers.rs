@@ -17,14 +17,14 @@ use crate::{
 
 /// Minimum notification delay per position in the cluster, regardless of `--cluster.peer-timeout`:
 /// a peer's notification log entry must arrive within it.
-pub const PEER_TIMEOUT_MIN: Duration = Duration::from_millis(200);
+pub(crate) const PEER_TIMEOUT_MIN: Duration = Duration::from_millis(200);
 
 /// Interval between checkpoints if `--data.maintenance-interval` is zero; equals the flag's
 /// default.
-pub const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(15 * 60);
+pub(crate) const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 /// The retention period if `--data.retention` is zero.
-pub const RETENTION_OF_ZERO: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const RETENTION_OF_ZERO: Duration = Duration::from_secs(24 * 3600);
 
 /// Reads the path of the configuration file. Only the default may be empty.
 pub(super) fn config_file(value: Value<'_>) -> Result<Option<String>, ValueError> {

@@ -16,7 +16,7 @@ use crate::yaml::decode::closest;
 
 /// Maximum number of command-line arguments, including those from `@file`. A file that includes
 /// itself would expand forever; parsing fails at the limit.
-pub const CLI_ARGUMENTS_MAX: usize = 10_000;
+pub(crate) const CLI_ARGUMENTS_MAX: usize = 10_000;
 
 /// The flags that were given, by long name, with their values as written; a switch has `true` or
 /// `false`.

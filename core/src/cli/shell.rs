@@ -87,8 +87,6 @@ pub fn script(shell: &str, program: &str) -> Option<String> {
     })
 }
 
-released_names!(cli::shell);
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -370,6 +370,6 @@ proptest! {
     fn parsing_never_panics(words in prop::collection::vec(WORD, 0..6)) {
         let mut argv = alloc::vec!["campana".to_owned()];
         argv.extend(words);
-        let _ = parse(&argv, &mut |_| Ok(String::new()));
+        let _ = Settings::parse(&argv, &mut |_| Ok(String::new()));
     }
 }

@@ -33,7 +33,7 @@ use crate::{
 
 /// Maximum pairs of sibling routes that the configuration linter compares; later routes get no
 /// reachability warnings. Enough for 600 siblings.
-pub const LINT_PAIRS_MAX: usize = 200_000;
+pub(crate) const LINT_PAIRS_MAX: usize = 200_000;
 
 /// The weight of a lint warning.
 #[derive(Clone, Copy, PartialEq, Eq)]

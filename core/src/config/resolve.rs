@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// How long a receiver is retried before its fallback is notified, unless `on_failure` sets it.
-pub const FALLBACK_AFTER: Duration = Duration::from_secs(300);
+pub(crate) const FALLBACK_AFTER: Duration = Duration::from_secs(300);
 
 /// Resolves a file. The caller, which has the source text, sets the hash.
 ///

@@ -26,7 +26,7 @@ fn the_default_prints_to_the_log() {
 
 #[test]
 fn the_anchors_of_match_re_count_towards_the_size_limit() {
-    let pattern = "a".repeat(crate::limits::REGEX_BYTES_MAX - "^(?:)$".len());
+    let pattern = "a".repeat(262_144 - "^(?:)$".len());
     let text = "route: {receiver: r, routes: [{match_re: {a: @}}]}\nreceivers: [{name: r}]";
     assert!(error(&text.replace('@', &pattern)).contains("the limit is 262144 bytes"));
 }

@@ -22,10 +22,10 @@ use crate::{
 };
 
 /// Maximum users in the web configuration, which is a hand-written file.
-pub const WEB_USERS_MAX: usize = 1000;
+pub(crate) const WEB_USERS_MAX: usize = 1000;
 
 /// Maximum `rate_limit.burst` in the web configuration. A larger value is an error.
-pub const WEB_RATE_BURST_MAX: u64 = 1_000_000;
+pub(crate) const WEB_RATE_BURST_MAX: u64 = 1_000_000;
 
 /// The access control and protocol settings of the web server.
 #[derive(Clone, Debug, PartialEq, Eq)]

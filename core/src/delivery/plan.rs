@@ -25,9 +25,6 @@ pub struct Plan {
     pub since: Instant,
     /// When the first decision is requested: at once, or after a wait for earlier cluster members.
     pub due: Instant,
-    /// Has no effect. The node limits the wait for the leases of peers by itself.
-    #[deprecated(note = "it has no effect")]
-    pub patience: Instant,
     /// When the delivery must end. A wait before the first attempt extends it by the same amount.
     pub deadline: Instant,
     /// The purpose of the delivery.

@@ -21,7 +21,7 @@ pub const INTEGRATION_SENDS_MAX: usize = 64;
 /// allowed. An integration may hold at most as many slots as are still free, so that several
 /// hanging ones leave room for the others. Each delivery costs a connection, and a thread in
 /// `campana-std`.
-pub const SENDS_MAX: usize = 256;
+pub(crate) const SENDS_MAX: usize = 256;
 
 /// Identifies an integration: its receiver, its kind, and its index among those of its kind.
 pub(super) type IntegrationKey = (Arc<str>, &'static str, u32);

@@ -17,7 +17,7 @@ use crate::{
 
 /// Minimum timeout of a flush's notifications, regardless of `group_interval`. Alertmanager's
 /// value.
-pub const FLUSH_TIME_MIN: Duration = Duration::from_secs(10);
+pub(crate) const FLUSH_TIME_MIN: Duration = Duration::from_secs(10);
 
 /// The event that a delivery waits for.
 #[derive(Debug)]

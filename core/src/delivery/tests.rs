@@ -151,7 +151,6 @@ impl Bench {
     }
 }
 
-#[expect(deprecated, reason = "a plan must set `patience`")]
 fn plan_of(alerts: Vec<NotificationAlert>, kind: Kind) -> Plan {
     Plan {
         flight: FlushId(1),
@@ -160,7 +159,6 @@ fn plan_of(alerts: Vec<NotificationAlert>, kind: Kind) -> Plan {
         as_of: Timestamp::EPOCH,
         since: ms(0),
         due: ms(0),
-        patience: ms(0),
         errand: DeliveryPurpose::Group,
         basis: BASIS,
         deadline: ms(301_000),

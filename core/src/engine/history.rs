@@ -37,17 +37,17 @@ pub use self::packing::{Packed, Packing};
 
 /// History records that are buffered before they are compressed and written, unless
 /// `HISTORY_WAIT` passes first. Each alert of a notification counts as one.
-pub const HISTORY_BUFFER_RECORDS: usize = 4096;
+pub(crate) const HISTORY_BUFFER_RECORDS: usize = 4096;
 
 /// Bytes after which a new history file is started, not counting its initial snapshot. A file with
 /// a larger snapshot may grow by the size of that snapshot.
 pub const HISTORY_FILE_BYTES: u64 = 8 << 20;
 
 /// Maximum period covered by one history file, since expired history is deleted file by file.
-pub const HISTORY_FILE_PERIOD: Duration = Duration::from_secs(86_400);
+pub(crate) const HISTORY_FILE_PERIOD: Duration = Duration::from_secs(86_400);
 
 /// How long history writes pause after a failure, to leave disk space for more important data.
-pub const HISTORY_PAUSE: Duration = Duration::from_secs(600);
+pub(crate) const HISTORY_PAUSE: Duration = Duration::from_secs(600);
 
 /// How long a file system may take to free the space of a removed file.
 const REMOVAL_TIME: Duration = Duration::from_secs(1);

@@ -53,7 +53,7 @@ use crate::{
 /// Maximum alerts that have left a group but stay in the group's log entry as unconfirmed (possibly
 /// notified as firing), 17 bytes each. Beyond that, an alert that returns and resolves immediately
 /// may be treated as never notified.
-pub const UNCONFIRMED_DEPARTED_MAX: usize = 256;
+pub(crate) const UNCONFIRMED_DEPARTED_MAX: usize = 256;
 
 /// The minimum time between the entries of two deliveries. Peers treat a smaller step as the same
 /// entry with more unconfirmed alerts.

@@ -26,11 +26,8 @@ mod summary;
 use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-pub use self::components::{
-    fallback::FALLBACK_INTERVAL,
-    lease::{LEASE_DELAY, LEASE_DURATION_MAX, LEASE_HOLDERS_MAX, LEASE_PAUSE, LEASES_MAX},
-    receiver_tests::{RECEIVER_TEST_TIMEOUT, RECEIVER_TESTS_MAX},
-};
+#[cfg(test)]
+pub(super) use self::components::receiver_tests::RECEIVER_TESTS_MAX;
 pub(super) use self::facts::{
     lease_message::{LEASES, LeaseMessage},
     report::{AcceptedReply, Report, Undelivered},

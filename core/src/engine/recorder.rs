@@ -46,13 +46,13 @@ use crate::{
 };
 
 /// Maximum events passed to the outputs at once.
-pub const EVENTS_PER_WRITE_MAX: usize = 1024;
+pub(crate) const EVENTS_PER_WRITE_MAX: usize = 1024;
 
 /// Maximum bytes passed to the outputs at once, unless a single event has more.
 const WRITE_BYTES_MAX: usize = 4 << 20;
 
 /// How long pending events may drain at shutdown, or after a reload has removed their output.
-pub const EVENT_DRAIN: Duration = Duration::from_secs(30);
+pub(crate) const EVENT_DRAIN: Duration = Duration::from_secs(30);
 
 /// The recorder of an engine.
 #[derive(Debug)]

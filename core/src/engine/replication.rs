@@ -23,11 +23,11 @@ use crate::{
 
 /// Maximum bytes of a peer's message, or of its records, that are decoded inline. Larger ones are
 /// decoded on a worker, so that a large state does not block the event loop.
-pub const GOSSIP_INLINE_BYTES_MAX: usize = 16 << 10;
+pub(crate) const GOSSIP_INLINE_BYTES_MAX: usize = 16 << 10;
 
 /// How long a node that shuts down waits for its peers to learn that it leaves. Alertmanager's
 /// value.
-pub const LEAVE_WAIT: Duration = Duration::from_secs(10);
+pub(crate) const LEAVE_WAIT: Duration = Duration::from_secs(10);
 
 /// The node's membership in a cluster. After each change, call [`poll`](Self::poll) until it
 /// returns `None`.

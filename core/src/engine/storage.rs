@@ -53,11 +53,11 @@ const POST_SLOW_DISK_WAIT: Duration = Duration::from_millis(50);
 
 /// How long a notification waits for its intent to be written. A write takes less than a
 /// millisecond; if the disk hangs, the page matters more than its record.
-pub const INTENT_TIMEOUT: Duration = Duration::from_millis(100);
+pub(crate) const INTENT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Delay before a checkpoint starts after a failed append. The buffered changes are not on disk,
 /// and only a checkpoint restores the journal.
-pub const JOURNAL_RETRY: Duration = Duration::from_secs(1);
+pub(crate) const JOURNAL_RETRY: Duration = Duration::from_secs(1);
 
 /// How an append to the journal has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

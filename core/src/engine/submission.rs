@@ -58,7 +58,6 @@ fn sorted_hashes<'a>(alerts: impl Iterator<Item = &'a NotificationAlert> + Clone
 }
 
 /// Returns the plan of a delivery that no group and no log entry depends on.
-#[expect(deprecated, reason = "a plan must set `patience`")]
 pub(super) fn side_plan(
     now: Now,
     notification: Notification,
@@ -73,7 +72,6 @@ pub(super) fn side_plan(
         as_of: now.wall,
         since: now.instant,
         due: now.instant,
-        patience: now.instant,
         deadline: now.instant + timeout,
         errand: DeliveryPurpose::Test,
         repeat_interval: timeout,

@@ -41,21 +41,21 @@ pub use self::span::Served;
 
 /// Maximum spans queued for export; beyond that, the oldest are dropped. As in Alertmanager's
 /// tracing library.
-pub const SPANS_WAITING_MAX: usize = 2048;
+pub(crate) const SPANS_WAITING_MAX: usize = 2048;
 
 /// Maximum spans per export; a full batch is sent immediately. As in Alertmanager's tracing
 /// library.
-pub const SPANS_PER_EXPORT_MAX: usize = 512;
+pub(crate) const SPANS_PER_EXPORT_MAX: usize = 512;
 
 /// How long spans are batched before they are exported. As in Alertmanager's tracing library.
-pub const SPAN_WAIT: Duration = Duration::from_secs(5);
+pub(crate) const SPAN_WAIT: Duration = Duration::from_secs(5);
 
 /// Maximum attempts to export a batch of spans while the collector is overloaded. The backoff
 /// doubles from [`SPAN_WAIT`] and totals over a minute, as in Alertmanager's tracing library.
-pub const SPAN_TRIES_MAX: u32 = 5;
+pub(crate) const SPAN_TRIES_MAX: u32 = 5;
 
 /// How long a shutdown waits for pending spans to be exported. Alertmanager's value.
-pub const SPAN_DRAIN: Duration = Duration::from_secs(5);
+pub(crate) const SPAN_DRAIN: Duration = Duration::from_secs(5);
 
 /// Creates and exports the spans of an engine.
 #[derive(Debug)]

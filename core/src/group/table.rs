@@ -39,11 +39,6 @@ pub struct Groups {
     /// No group flushes before this.
     start_at: Instant,
     delay_until: Instant,
-    /// Until when groups wait that alerts from before `began` would otherwise flush at once.
-    warm_until: Instant,
-    began: Timestamp,
-    /// The groups that wait for `warm_until`.
-    warming: Vec<GroupId>,
     /// The last time that [`pace`](Self::pace) returned for each large group.
     paced: BTreeMap<GroupId, Instant>,
     /// A reusable buffer for the packed labels of a lookup.
@@ -67,10 +62,10 @@ impl Groups {
         Self { start_at, delay_until: start_at, ..Self::default() }
     }
 
-    /// Creates an empty table with the same start delay and warm-up as this one.
+    /// Creates an empty table with the same start delay as this one.
     pub fn emptied(&self) -> Self {
-        let Self { start_at, delay_until, warm_until, began, .. } = *self;
-        Self { start_at, delay_until, warm_until, began, ..Self::default() }
+        let Self { start_at, delay_until, .. } = *self;
+        Self { start_at, delay_until, ..Self::default() }
     }
 
     /// Reserves capacity for `count` groups in the indexes of an empty table.
@@ -107,7 +102,6 @@ impl Groups {
         core::mem::swap(&mut self.table, &mut next.table);
         core::mem::swap(&mut self.by_labels, &mut next.by_labels);
         core::mem::swap(&mut self.by_key, &mut next.by_key);
-        self.warming.append(&mut next.warming);
         self.paced.clear();
         let before = &next.table;
         self.in_progress.retain(|_, flush| ended.binary_search(&flush.group).is_err());
@@ -137,34 +131,6 @@ impl Groups {
     /// Makes every group wait until [`open`](Self::open).
     pub fn close(&mut self) {
         self.start_at = Instant::from_nanos(u64::MAX);
-    }
-
-    /// Keeps alerts from before `began`, the start of the process, from flushing a group at once
-    /// until `until`: more alerts may follow, including those that inhibit them.
-    #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
-    pub fn warm_up(&mut self, until: Instant, began: Timestamp) {
-        (self.warm_until, self.began) = (until, began);
-    }
-
-    /// Ends the warm-up early.
-    #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
-    pub fn end_warm_up(&mut self, now: Instant) {
-        for id in core::mem::take(&mut self.warming) {
-            if now >= self.warm_until || self.timers.get(id) != Some(self.warm_until) {
-                continue;
-            }
-            self.timers.set(id, now);
-            if self.table.get(id.0).is_some_and(|it| it.next_flush == self.warm_until) {
-                self.table.get_mut(id.0).expect("just seen").next_flush = now;
-            }
-        }
-        self.warm_until = self.warm_until.min(now);
-    }
-
-    /// Returns when the warm-up ends, if it has not.
-    #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
-    pub fn warms_until(&self, now: Instant) -> Option<Instant> {
-        (now < self.warm_until).then_some(self.warm_until)
     }
 
     /// Keeps the resolved alerts of a flush in their group, for example because a delivery was left
@@ -312,16 +278,6 @@ impl Groups {
     pub(crate) fn force_flush(&mut self, id: GroupId, at: Instant) {
         if self.table.get(id.0).is_some() && self.timers.get(id).is_none_or(|due| due > at) {
             self.timers.set(id, at);
-        }
-    }
-
-    /// Like [`schedule_flush`](Self::schedule_flush), at once or when the warm-up is over.
-    #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
-    pub fn look_after_start(&mut self, id: GroupId, now: Instant) {
-        let at = self.warm_until.max(now);
-        self.force_flush(id, at);
-        if at > now {
-            self.warming.push(id);
         }
     }
 
@@ -548,12 +504,7 @@ impl Groups {
         starts_at: Timestamp,
     ) -> GroupId {
         let is_old = starts_at + route.group_wait < now.wall;
-        let warms = is_old && starts_at < self.began && now.instant < self.warm_until;
-        let next_flush = match is_old {
-            true if warms => self.warm_until,
-            true => now.instant,
-            false => now.instant + route.group_wait,
-        };
+        let next_flush = if is_old { now.instant } else { now.instant + route.group_wait };
         let group = GroupId(self.table.insert(Group {
             route: route.id,
             key: Arc::from(route.group_key(&labels)),
@@ -569,9 +520,6 @@ impl Groups {
         }));
         self.index(group);
         self.timers.set(group, next_flush);
-        if warms {
-            self.warming.push(group);
-        }
         group
     }
 

@@ -38,8 +38,8 @@ pub(super) mod tag {
     pub(in crate::history) const DETAIL: u8 = OTHERS;
     /// A detail that queries skip.
     pub(in crate::history) const REPLAY_DETAIL: u8 = 33;
-    /// The number of a base and a delta, which replace the next string or set. That one is a
-    /// placeholder, so earlier versions report what they cannot read instead of using the base.
+    /// The number of a base and a delta, which replace the next string or set. That one only
+    /// reserves a number, and its content is ignored.
     pub(in crate::history) const TEXT_DELTA: u8 = 34;
     pub(in crate::history) const SET_DELTA: u8 = 35;
 }

@@ -20,18 +20,13 @@ use crate::{
     time::Timestamp,
 };
 
-/// The bytes that a delta must save. Earlier versions cannot read it, so small configurations and
+/// The bytes that a delta must save. Reading it needs its base too, so small configurations and
 /// short annotations stay complete.
 const CONFIG_SAVING_MIN: usize = 4096;
 const ANNOTATIONS_SAVING_MIN: usize = 256;
 
 /// The capacity that stays allocated after a block, which a large configuration exceeds by far.
 const BUFFER_KEPT_MAX: usize = 1 << 20;
-
-/// The placeholders of deltas. As a configuration, this text is invalid, and the error names its
-/// key. A bundle keeps inhibit rules, so the same holds there.
-const CONFIG_PLACEHOLDER: &str = "inhibit_rules: [{needs_campana_0.4: 1}]";
-const ANNOTATIONS_PLACEHOLDER: (&str, &str) = ("unreadable", "these annotations need campana 0.4");
 
 /// The configuration that was recorded last.
 #[derive(Debug, Default)]
@@ -202,8 +197,7 @@ impl Writer {
         let (base, number) = match similar {
             Some((base, delta)) => {
                 self.delta(tag::SET_DELTA, base.1, &delta);
-                let placeholder = Labels::from_pairs([ANNOTATIONS_PLACEHOLDER]);
-                (base, self.new_set(&placeholder, Kind::Annotations))
+                (base, self.new_set(&Labels::empty(), Kind::Annotations))
             }
             None => {
                 let number = self.new_set(annotations, Kind::Annotations);
@@ -331,7 +325,7 @@ impl Writer {
             let delta = delta::encode(self.config.text.as_bytes(), text.as_bytes());
             if delta.len() + CONFIG_SAVING_MIN <= text.len() {
                 self.delta(tag::TEXT_DELTA, base, &delta);
-                return (self.new_text(CONFIG_PLACEHOLDER), deltas + 1);
+                return (self.new_text(""), deltas + 1);
             }
         }
         (self.text(text), 0)

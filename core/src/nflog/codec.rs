@@ -17,7 +17,7 @@ use super::{
 use crate::time::Timestamp;
 
 /// Hashes: [`Notes::unconfirmed`].
-pub(crate) const UNCONFIRMED: &str = "campana/unsure";
+pub const UNCONFIRMED: &str = "campana/unsure";
 /// Times: [`Notes::lineage`].
 pub(crate) const LINEAGE: &str = "campana/after";
 /// Pairs of a hash and a time: [`Notes::kept`].
@@ -188,7 +188,7 @@ pub(crate) fn take_numbers(data: &mut Data, name: &str) -> Vec<u64> {
 }
 
 /// Reads a list of numbers from the receiver data.
-pub(crate) fn numbers(data: &Data, name: &str) -> Vec<u64> {
+pub fn numbers(data: &Data, name: &str) -> Vec<u64> {
     if let Some(Value::Str(text)) = data.get(name) { parse(text) } else { Vec::new() }
 }
 

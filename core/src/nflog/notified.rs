@@ -313,5 +313,3 @@ pub(crate) const fn next(at: Timestamp) -> Timestamp {
 pub(crate) fn is_same(one: Timestamp, other: Timestamp) -> bool {
     one.max(other).since(one.min(other)) < SAME_WITHIN
 }
-
-released_names!(nflog::notified);

@@ -96,8 +96,6 @@ pub fn from_wire(record: NflogRecord<'_>) -> Result<(Key, Entry), InvalidRecord>
     Ok((key, entry))
 }
 
-released_names!(nflog::wire);
-
 #[cfg(test)]
 mod tests {
     use alloc::{string::String, vec, vec::Vec};

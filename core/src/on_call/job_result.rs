@@ -295,12 +295,6 @@ impl JobReport {
         })
     }
 
-    /// Returns whether the labels alone decide, so that [`of_labels`](Self::of_labels) can.
-    pub(crate) fn is_plain_beat(&self) -> bool {
-        let is_label = |name: &str, value: &str| self.labels.get(name) == Some(value);
-        self.judge(true, &ResultTexts::default(), is_label) == Outcome::Beat
-    }
-
     fn judge(
         &self,
         has_timeout: bool,

@@ -21,7 +21,7 @@ use crate::hash::xxh64_seeded;
 
 /// Maximum bytes read while searching for a valid block after a corrupt one, as a multiple of the
 /// file length.
-pub const JOURNAL_SCAN_FACTOR: usize = 64;
+pub(crate) const JOURNAL_SCAN_FACTOR: usize = 64;
 
 const MAGIC: &[u8; 8] = b"campjrnl";
 /// Bytes of the header.
@@ -29,14 +29,8 @@ pub(super) const HEADER: usize = 8 + 4 + 8 + 8 + 8;
 /// Bytes of a block before its records.
 pub(super) const BLOCK: usize = 8 + 4 + 8;
 
-/// The format version of a journal file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Format {
-    /// Every released version reads it.
-    Plain = 1,
-    /// It may also have deltas of annotations.
-    Deltas = 2,
-}
+/// The format version of a journal file. Format 1 is the same without deltas of annotations.
+const VERSION: u32 = 2;
 
 /// The header of a journal file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,10 +65,10 @@ pub(super) struct Block {
 
 impl Header {
     /// Appends the header.
-    pub(super) fn encode(self, format: Format, out: &mut Vec<u8>) {
+    pub(super) fn encode(self, out: &mut Vec<u8>) {
         let start = out.len();
         out.extend_from_slice(MAGIC);
-        out.extend_from_slice(&(format as u32).to_le_bytes());
+        out.extend_from_slice(&VERSION.to_le_bytes());
         out.extend_from_slice(&self.generation.to_le_bytes());
         out.extend_from_slice(&self.follows.to_le_bytes());
         let checksum = xxh64_seeded(&out[start..], 0);
@@ -92,7 +86,7 @@ impl Header {
             return Err(HeaderError::Damaged);
         }
         let version = number(header, 8, 4) as u32;
-        if ![Format::Plain as u32, Format::Deltas as u32].contains(&version) {
+        if !(1..=VERSION).contains(&version) {
             return Err(HeaderError::Version(version));
         }
         Ok(Self { generation: number(header, 12, 8), follows: number(header, 20, 8) })

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Saved,
-    block::{self, BLOCK, Format, HEADER, Header},
+    block::{self, BLOCK, HEADER, Header},
     changes::Changes,
     record::{AnnotationDelta, Record, Refreshed},
 };
@@ -31,19 +31,19 @@ use crate::{
 
 /// Interval between fsyncs of changes that need not be durable immediately. This much is lost on
 /// power failure, as in databases that are configured to sync every second.
-pub const JOURNAL_SYNC_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const JOURNAL_SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Timeout of one append, after which the journal counts as broken, so that responses do not wait
 /// forever for a hung disk.
-pub const JOURNAL_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const JOURNAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Maximum bytes of changes buffered while the disk is busy. Beyond that, the journal counts as
 /// broken until a checkpoint, which is smaller than those changes, has been written.
-pub const JOURNAL_PENDING_BYTES_MAX: usize = 64 << 20;
+pub(crate) const JOURNAL_PENDING_BYTES_MAX: usize = 64 << 20;
 
 /// Bytes of buffered changes that trigger a write before the next sync. A full second of changes
 /// under load would take the event loop milliseconds to hand over.
-pub const JOURNAL_APPEND_BYTES: usize = 256 << 10;
+pub(crate) const JOURNAL_APPEND_BYTES: usize = 256 << 10;
 
 /// Routine records are written once they have this many bytes.
 const ROUTINE_BYTES_MAX: usize = 8 << 10;
@@ -51,10 +51,10 @@ const ROUTINE_BYTES_MAX: usize = 8 << 10;
 /// Number of refreshed alerts that triggers a write before the next sync, for the same reason as
 /// [`JOURNAL_APPEND_BYTES`]: each takes 0.1 µs, and half a million may arrive per second. It also
 /// bounds how many replaced annotations are kept as the bases of deltas.
-pub const JOURNAL_REPETITIONS: usize = 4096;
+pub(crate) const JOURNAL_REPETITIONS: usize = 4096;
 
 /// Capacity in bytes that the change buffer retains between appends.
-pub const JOURNAL_BUFFER_BYTES_KEPT: usize = 256 << 10;
+pub(crate) const JOURNAL_BUFFER_BYTES_KEPT: usize = 256 << 10;
 
 /// When changes are fsynced (`--storage.sync`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,11 +127,7 @@ pub struct Journal {
     synced: u64,
     /// The previous file and its length, while it is not known to be fully on disk.
     unsynced: Option<(u64, u64)>,
-    /// The format of the current file.
-    format: Format,
     pending: Vec<u8>,
-    /// Whether `pending` has a record that needs [`Format::Deltas`].
-    has_deltas: bool,
     changes: Changes,
     urgency: Urgency,
     /// When accumulated changes are next written, and written data is synced.
@@ -194,9 +190,7 @@ impl Journal {
             offset: 0,
             synced: 0,
             unsynced: None,
-            format: Format::Deltas,
             pending: Vec::new(),
-            has_deltas: false,
             changes: Changes::default(),
             urgency: Urgency::Later,
             due: None,
@@ -236,7 +230,7 @@ impl Journal {
     /// As [`note_change`](Self::note_change), for a post that replaced the annotations `base`.
     #[inline(never)]
     fn note_text(&mut self, id: AlertId, change: Change, base: &Labels, due: Instant) {
-        self.note_change(id, if self.format == Format::Plain { Change::Life } else { change }, due);
+        self.note_change(id, change, due);
         if self.sync.is_some() && self.accepts_changes() {
             self.changes.note_base(id, base);
         }
@@ -481,12 +475,10 @@ impl Journal {
     /// As [`begin_checkpoint`](Self::begin_checkpoint), for a snapshot of these alerts.
     ///
     /// The new file continues the checkpoint or, if that is never completed, the old file. So it
-    /// begins with the annotations in which the two differ, and later deltas apply to both. After
-    /// the checkpoint that `is_last` before a shutdown, it has the format of earlier versions.
+    /// begins with the annotations in which the two differ, and later deltas apply to both.
     pub(crate) fn begin_checkpoint_of(&mut self, alerts: &Store, is_last: bool) -> u64 {
         let generation = self.begin_checkpoint();
-        if is_last && !self.has_deltas {
-            self.format = Format::Plain;
+        if is_last {
             // The checkpoint has the delayed records, or newer ones that they would replace.
             self.due = None;
         }
@@ -495,10 +487,6 @@ impl Journal {
         } else {
             // Only a completed checkpoint can precede the new file.
             self.changes.take_bases();
-        }
-        if self.has_deltas {
-            // They must not remain until a shutdown.
-            self.urgency = self.urgency.max(Urgency::Soon);
         }
         generation
     }
@@ -585,7 +573,7 @@ impl Journal {
         self.in_flight = None;
         self.overtaking = None;
         self.unsynced = None;
-        (self.pending, self.has_deltas) = (Vec::new(), false);
+        self.pending = Vec::new();
         self.changes.clear();
         self.urgency = Urgency::Later;
         self.due = None;
@@ -616,15 +604,7 @@ impl Journal {
     fn encode_annotations(&mut self, alerts: &Store) {
         for (id, base) in self.changes.take_bases() {
             let Some(entry) = alerts.get(id) else { continue };
-            match self.format {
-                Format::Plain => {
-                    Record::Alert(Cow::Borrowed(&entry.alert)).encode(&mut self.pending)
-                }
-                Format::Deltas => {
-                    AnnotationDelta::new(&base, entry).encode(&mut self.pending);
-                    self.has_deltas = true;
-                }
-            }
+            AnnotationDelta::new(&base, entry).encode(&mut self.pending);
         }
     }
 
@@ -636,10 +616,8 @@ impl Journal {
         let mut bytes = Vec::with_capacity(HEADER + BLOCK + self.pending.len());
         if self.offset == 0 {
             let header = Header { generation: self.generation, follows: self.follows };
-            header.encode(self.format, &mut bytes);
+            header.encode(&mut bytes);
         }
-        let has_deltas = core::mem::take(&mut self.has_deltas);
-        debug_assert!(!has_deltas || self.format == Format::Deltas, "the header says otherwise");
         let at = self.offset + bytes.len() as u64;
         block::encode(&mut bytes, &self.pending, (self.generation, at), self.synced);
         // Release a buffer that a burst has enlarged.

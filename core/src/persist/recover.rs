@@ -45,21 +45,6 @@ pub fn recover(found: Vec<DataFile>, repair: bool) -> Result<Recovery, String> {
     recover_lazily(&files.collect::<Vec<_>>(), repair, None)
 }
 
-/// As [`recover`], with the checkpoint's state if it is `decoded` already and not among the files.
-/// Released runtimes call it.
-///
-/// # Errors
-/// As [`recover`].
-#[doc(hidden)]
-pub fn recover_after(
-    decoded: Option<Saved>,
-    mut found: Vec<DataFile>,
-    repair: bool,
-) -> Result<Recovery, String> {
-    found.extend(decoded.map(|it| DataFile { name: CHECKPOINT_FILE.into(), bytes: encode(&it) }));
-    recover(found, repair)
-}
-
 /// As [`recover`], in memory that does not depend on the size of the journal. With `gc_interval`,
 /// it may omit unneeded state that ended longer than that before the last post.
 ///

@@ -9,7 +9,7 @@ use crate::{
 
 /// Delay before a failed checkpoint write is retried, as on a full disk. The state stays in memory
 /// meanwhile; each failure is logged as an error.
-pub const CHECKPOINT_RETRY: Duration = Duration::from_secs(10);
+pub(crate) const CHECKPOINT_RETRY: Duration = Duration::from_secs(10);
 
 /// A node's periodic maintenance tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -118,7 +118,7 @@ fn a_damaged_or_unreadable_checkpoint_is_not_decoded_while_it_is_read() {
 /// Writes a journal file as a node does: block by block, synced up to where `synced` says.
 fn journal(generation: u64, follows: u64, blocks: &[(&[Record<'_>], bool)]) -> Vec<u8> {
     let mut file = Vec::new();
-    block::Header { generation, follows }.encode(block::Format::Plain, &mut file);
+    block::Header { generation, follows }.encode(&mut file);
     let mut synced = 0;
     for (records, sync) in blocks {
         let mut payload = Vec::new();

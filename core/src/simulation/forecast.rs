@@ -306,5 +306,3 @@ impl<'a> Subject<'a> {
         })
     }
 }
-
-released_names!(simulation::forecast);

@@ -411,8 +411,6 @@ pub fn repeat(
     Ok(Repeated { past: history, span, caveats })
 }
 
-released_names!(simulation::past);
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -525,8 +523,9 @@ receivers: [{{name: a, webhook_configs: [{{url: 'http://h/'}}, {{url: 'http://h/
         let (history, until) = end(run);
         let replay_input = replay_input(&history, START, until).expect("it began");
         assert!(!replay_input.deliveries.is_empty());
-        let replayed =
-            replay(&replay_input, None, &Default::default(), |_| {}).expect("it is valid");
+        let replayed = Replay::of(Arc::new(replay_input.clone().into()), None)
+            .and_then(|replay| replay.finish(|_| {}))
+            .expect("it is valid");
         let verdict = verify(
             &history,
             &replayed,

@@ -152,5 +152,3 @@ fn list<T>(json: &mut Json, name: &str, items: &[T], mut write: impl FnMut(&mut 
         json.object(|json| write(json, item));
     });
 }
-
-released_names!(simulation::reload);

@@ -29,5 +29,3 @@ pub fn error(real: &Config, work: &StepWork) -> Option<Unsendable> {
 pub fn fail_attempt(work: StepWork, error: String) -> WorkResult {
     WorkResult::Step(Box::new(StepDone { attempt: work.attempt, step: Step::Done(fail(error)) }))
 }
-
-released_names!(simulation::unsendable);

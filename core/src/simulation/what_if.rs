@@ -327,5 +327,3 @@ impl Part for ServerJob {
         }
     }
 }
-
-released_names!(simulation::what_if);

@@ -90,9 +90,8 @@ fn current_alert(
     let fingerprint = why.entry.fingerprint.to_string();
     let text = headline(&alert.annotations);
     let title = title_of(&alert.labels, &alert.annotations);
-    let acks = notified::acks(cx.view, cx.now);
     let id = cx.view.alert_by_print(&fingerprint).map_or(AlertId(0), |found| found.0);
-    let ack = Acknowledged::of(cx, &[id], notified::find_ack(&acks, alert));
+    let ack = Acknowledged::of(cx, &[id]);
     let forecast = cx.forecast.filter(|_| !why.groups.is_empty()).map(|simulate| simulate(id));
     let steps = steps(cx, why, id, history, forecast.as_ref());
     let main = html! {
@@ -190,17 +189,12 @@ fn status_line(
             "Notifications are currently muted "
             (muting_intervals(&Vec::from_iter(muted.into_iter().cloned()))) ". "
         }
-        @match (ack.first, ack.mark) {
-            (Some(it), _) => {
+        @match ack.first {
+            Some(it) => {
                 (on_call::sentence(cx, it))
                 @if !it.comment.is_empty() { " “" bdi { (short(&it.comment, 200)) } "”" }
             },
-            (None, Some(mark)) => {
-                "Acknowledged by " bdi { (short(mark.who, 60)) }
-                " at " (cx.time(mark.silence.starts_at))
-                " in an earlier version, which does not stop notifications."
-            },
-            (None, None) => {
+            None => {
                 "Not acknowledged."
                 @if let Some(holder) = people::find_holder(cx, &[id]) {
                     " " span.holder { (holder) } "."

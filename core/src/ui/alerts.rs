@@ -22,7 +22,7 @@ use super::{
     label_links::LabelLinks,
     layout::{self, Head, Tab, errors, icon, keep, labelled_icon, severity_icon},
     maintenance,
-    notified::{self, Ack, ReceiverStatus},
+    notified::{self, ReceiverStatus},
     on_call::{Acknowledged, escalate_link, next_page},
     overview,
     paging::{PAGE_ALERTS_MAX, Part},
@@ -45,17 +45,17 @@ use crate::{
 };
 
 /// Maximum alert groups on one page of the web UI.
-pub const PAGE_GROUPS_MAX: usize = 30;
+pub(crate) const PAGE_GROUPS_MAX: usize = 30;
 
 /// Maximum bytes of a page's rows, which keeps the page below 150 kB with its layout and assets.
 /// Groups are always shown, and their alerts as long as there is room.
-pub const PAGE_LIST_BYTES_MAX: usize = 60_000;
+pub(crate) const PAGE_LIST_BYTES_MAX: usize = 60_000;
 
 /// The part of [`PAGE_LIST_BYTES_MAX`] that stays free, as the layout and assets exceed 90 kB.
 const RESERVED_BYTES: usize = 5_500;
 
 /// Maximum alerts of a collapsed group on a page with several groups.
-pub const PAGE_GROUP_ALERTS_MAX: usize = 10;
+pub(crate) const PAGE_GROUP_ALERTS_MAX: usize = 10;
 
 /// The query parameters of the alert list.
 #[derive(Clone, Debug)]
@@ -213,7 +213,6 @@ struct ListData<'a> {
     filters: Filters,
     /// The search words as typed.
     words: String,
-    acks: Vec<Ack<'a>>,
 }
 
 impl ListData<'_> {
@@ -246,12 +245,6 @@ impl ListData<'_> {
         html! { @if part.pages > 1 {
             (overview::show(&self.cx.entries(alerts), &self.label_links(more)))
         } }
-    }
-
-    fn acknowledged(&self, problem: &Problem<'_>) -> Acknowledged<'_> {
-        let worst = self.cx.view.alerts.get(problem.worst.0);
-        let mark = worst.and_then(|entry| notified::find_ack(&self.acks, &entry.alert));
-        Acknowledged::of(self.cx, &problem.alerts, mark)
     }
 
     fn silences(&self, problems: &[Problem<'_>]) -> Vec<RowSilence> {
@@ -314,8 +307,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
         let row = gathered.problems.iter().find(|it| it.id(cx.view) == choice.open);
         return acknowledge::of_row(cx, query, row.map(|it| &*it.alerts));
     }
-    let acks = notified::acks(cx.view, cx.now);
-    let data = ListData { cx, choice, filters, words, acks };
+    let data = ListData { cx, choice, filters, words };
     let main = html! {
         h1.hide { "Alerts" }
         (warnings::show(cx))
@@ -711,7 +703,7 @@ fn controls(
     };
     let buttons = html! {
         @if let Some(runbook) = runbook { (external_link(runbook, &html! { "Runbook" }, "btn")) }
-        (data.acknowledged(problem).buttons(cx, &alerts, &acknowledge, false))
+        (Acknowledged::of(cx, &problem.alerts).buttons(cx, &alerts, &acknowledge, false))
         (escalate_link(cx, &problem.alerts, &acknowledge))
         // If the matchers are too long for a URL, the alert is silenced from its own page.
         @if let Some(pair) = prefill.filter(|_| cx.may_act_on(Permission::Silence, &alerts)) {
@@ -778,7 +770,7 @@ fn summary(
                         bdi { (short(first.trim(), 200)) }
                     }
                 }
-                (data.acknowledged(problem).line(cx, holder, next.as_ref()))
+                (Acknowledged::of(cx, &problem.alerts).line(cx, holder, next.as_ref()))
             }
             span.tos {
                 @if problem.suppressed != (0, 0) { (suppression(cx, problem)) }

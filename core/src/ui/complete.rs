@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Maximum completions offered while a user types a filter.
-pub const COMPLETIONS_MAX: usize = 20;
+pub(crate) const COMPLETIONS_MAX: usize = 20;
 
 /// The suggested `@` filters. Those that end in `=` need a value.
 const AT_FILTERS: [&str; 8] = [

@@ -18,7 +18,6 @@ use super::{
     filter::Filters,
     formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, datetime_local, plural, severity_of, short},
     layout::{self, Head, Tab, errors, severity_icon},
-    notified,
     problems::GroupingLabels,
     rendered::Rendered,
     seen, subjects,
@@ -537,10 +536,8 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
 
 /// Shows the number of alerts that a silence mutes, and the warnings about them.
 fn impact(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup {
-    let acks = notified::acks(cx.view, cx.now);
     let unacked = affected.iter().filter(|entry| {
         severity_of(&entry.alert.labels) == "critical"
-            && notified::find_ack(&acks, &entry.alert).is_none()
             && cx.view.acknowledgement(entry, cx.now).is_none()
     });
     let unacked = unacked.count();

@@ -21,14 +21,14 @@ use crate::{
 };
 
 /// Maximum characters of a label name or value in lists.
-pub const CHIP_TEXT_MAX: usize = 120;
+pub(crate) const CHIP_TEXT_MAX: usize = 120;
 
 /// Maximum bytes of the matcher that a label in a list links to; a longer one makes an unusable
 /// URL.
-pub const CHIP_LINK_MAX: usize = 600;
+pub(crate) const CHIP_LINK_MAX: usize = 600;
 
 /// Maximum characters of an annotation in lists.
-pub const ANNOTATION_TEXT_MAX: usize = 600;
+pub(crate) const ANNOTATION_TEXT_MAX: usize = 600;
 
 /// Within this many days, a compact date needs no year, even across New Year.
 const NEAR_DAYS: i64 = 180;

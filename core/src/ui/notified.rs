@@ -1,5 +1,4 @@
-//! The notification status of each receiver for a problem, and the acknowledgement marks of
-//! version 0.2.
+//! The notification status of each receiver for a problem.
 
 use alloc::{string::String, sync::Arc, vec::Vec};
 
@@ -11,17 +10,13 @@ use super::{
     layout::labelled_icon,
 };
 use crate::{
-    alert::Alert,
     digest_key::digest_key,
     group::Group,
     health::{IntegrationKey, State},
     id::AlertId,
-    label::{Matcher, Op},
     nflog::{Notified, hashes::sorted},
     on_call::Duty,
-    silence::{Silence, State as Phase},
     time::Timestamp,
-    view::View,
 };
 
 /// A receiver's notification status for a problem. Receivers are listed in the order of the
@@ -279,41 +274,4 @@ pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Markup {
         }
         @if all.is_empty() { span.to { "not notified" } }
     }
-}
-
-/// The label with which version 0.2 marks a silence as an acknowledgement, and which holds the
-/// user's name. No alert matches such a silence, so it stops no notification.
-const ACK_LABEL: &str = "campana_on_it";
-
-/// Such a mark on a problem.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Ack<'a> {
-    pub(super) silence: &'a Silence,
-    pub(super) who: &'a str,
-}
-
-/// Returns whether a silence is an acknowledgement.
-pub(super) fn is_ack(silence: &Silence) -> bool {
-    ack_matcher(silence).is_some()
-}
-
-fn ack_matcher(silence: &Silence) -> Option<&Matcher> {
-    let [set] = &silence.matcher_sets[..] else { return None };
-    set.iter().find(|it| it.name() == ACK_LABEL && it.op() == Op::Equal && !it.value().is_empty())
-}
-
-/// Returns the active acknowledgements.
-pub(super) fn acks(view: &View, now: Timestamp) -> Vec<Ack<'_>> {
-    let active = view.silences.iter().filter(|silence| silence.state(now) == Phase::Active);
-    active.filter_map(|silence| Some(Ack { silence, who: ack_matcher(silence)?.value() })).collect()
-}
-
-/// Finds the acknowledgement of an alert. One that predates the alert's start does not apply.
-pub(super) fn find_ack<'a>(acks: &[Ack<'a>], alert: &Alert) -> Option<Ack<'a>> {
-    let fits = |ack: &&Ack<'_>| {
-        let set = &ack.silence.matcher_sets[0];
-        alert.starts_at.at <= ack.silence.starts_at
-            && set.iter().all(|it| it.name() == ACK_LABEL || it.matches(&alert.labels))
-    };
-    acks.iter().filter(fits).max_by_key(|ack| ack.silence.starts_at).copied()
 }

@@ -1,7 +1,7 @@
 //! The acknowledgements and escalation steps of alerts, as the alert list and an alert's page show
 //! them.
 
-use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
 
 use maud::{Markup, html};
 
@@ -9,7 +9,6 @@ use super::{
     acknowledge::Purpose,
     context::{Context, encode},
     formatting::{grouped, plural, short},
-    notified::Ack,
     paging::PAGE_ALERTS_MAX,
     people, seen,
 };
@@ -25,8 +24,6 @@ use crate::{
 pub(super) struct Acknowledged<'a> {
     /// The active acknowledgement that ends first, of those that end last for an alert.
     pub(super) first: Option<&'a Arc<Acknowledgement>>,
-    /// The mark of version 0.2, which stops no notification.
-    pub(super) mark: Option<Ack<'a>>,
     ids: BTreeSet<&'a str>,
     /// The authors of the acknowledgements that end last for an alert.
     authors: BTreeSet<&'a str>,
@@ -35,9 +32,9 @@ pub(super) struct Acknowledged<'a> {
 }
 
 impl<'a> Acknowledged<'a> {
-    pub(super) fn of(cx: Context<'a>, alerts: &[AlertId], mark: Option<Ack<'a>>) -> Self {
+    pub(super) fn of(cx: Context<'a>, alerts: &[AlertId]) -> Self {
         let (ids, authors) = Default::default();
-        let mut found = Self { first: None, mark, ids, authors, covered: 0, total: alerts.len() };
+        let mut found = Self { first: None, ids, authors, covered: 0, total: alerts.len() };
         let all = cx.view.acknowledgements();
         if all.is_empty() {
             return found;
@@ -60,7 +57,7 @@ impl<'a> Acknowledged<'a> {
         next: Option<&DueStep>,
     ) -> Markup {
         html! {
-            @if self.first.is_some() || self.mark.is_some() || holder.is_some() || next.is_some() {
+            @if self.first.is_some() || holder.is_some() || next.is_some() {
                 span.call {
                     @if let Some(holder) = holder { span.holder { (holder) } }
                     @if let Some(it) = self.first {
@@ -73,10 +70,6 @@ impl<'a> Acknowledged<'a> {
                                 1 => { " until " (cx.time(it.ends_at)) },
                                 count => { " and " (plural(count - 1, "other")) },
                             }
-                        }
-                    } @else if let Some(mark) = self.mark {
-                        span.by title=(format!("{} ago", cx.age(mark.silence.starts_at))) {
-                            "acknowledged by " bdi { (short(mark.who, 40)) }
                         }
                     }
                     @if let Some(next) = next { span { "next: " (step(cx, next)) } }
@@ -97,14 +90,12 @@ impl<'a> Acknowledged<'a> {
         if !cx.may_act_on(Permission::Acknowledge, alerts) {
             return html! {};
         }
-        let path = |kind: &str, id: &str| {
-            let mut path = format!("{kind}/");
+        let path = |id: &&str| {
+            let mut path = String::from("acknowledgements/");
             encode(&mut path, id);
             path
         };
-        let paths = self.ids.iter().take(PAGE_ALERTS_MAX).map(|id| path("acknowledgements", id));
-        let mark = self.mark.map(|it| path("silence", &it.silence.id.0));
-        let paths: Vec<String> = paths.chain(mark).collect();
+        let paths: Vec<String> = self.ids.iter().take(PAGE_ALERTS_MAX).map(path).collect();
         html! {
             @if self.covered < self.total {
                 button.only-script.main[is_main] type="button" data-take { "Acknowledge" }

@@ -6,10 +6,10 @@ use maud::{Markup, html};
 
 /// Maximum alerts of one group on one page, about 400 bytes each. The rest is paginated with the
 /// same page size.
-pub const PAGE_ALERTS_MAX: usize = 40;
+pub(crate) const PAGE_ALERTS_MAX: usize = 40;
 
 /// Maximum alerts that the forms for silences and acknowledgements list as affected.
-pub const PREVIEW_ALERTS_MAX: usize = 20;
+pub(crate) const PREVIEW_ALERTS_MAX: usize = 20;
 
 /// One page of a list.
 #[derive(Clone, Copy, Debug)]

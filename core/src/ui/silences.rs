@@ -12,7 +12,7 @@ use super::{
     form,
     formatting::{ANNOTATION_TEXT_MAX, CHIP_TEXT_MAX, excerpt, linked, plural, short},
     layout::{self, Head, Tab, errors, icon, keep},
-    maintenance, notified,
+    maintenance,
     paging::Part,
 };
 use crate::{
@@ -25,7 +25,7 @@ use crate::{
 };
 
 /// Maximum silences on one page.
-pub const PAGE_SILENCES_MAX: usize = 50;
+pub(crate) const PAGE_SILENCES_MAX: usize = 50;
 
 /// The query parameters of the silence list.
 #[derive(Clone, Debug)]
@@ -120,7 +120,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
         .silences
         .list(cx.now, all, &filters.matchers)
         .into_iter()
-        .filter(|silence| !notified::is_ack(silence) && choice.finds(silence, &typed))
+        .filter(|silence| choice.finds(silence, &typed))
         .collect();
     found.sort_by(|a, b| a.ends_at.cmp(&b.ends_at).then_with(|| a.id.cmp(&b.id)));
     let of = |state: State| found.iter().filter(move |silence| silence.state(cx.now) == state);

@@ -38,7 +38,7 @@ use crate::{
 };
 
 /// Maximum routes in the diagram of the routing tree; more would be unreadable.
-pub const DIAGRAM_ROUTES_MAX: usize = 500;
+pub(crate) const DIAGRAM_ROUTES_MAX: usize = 500;
 
 /// The anchors and the names of the sections that every status page has.
 const SECTIONS: [(&str, &str); 5] = [

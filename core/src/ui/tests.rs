@@ -5,16 +5,15 @@ use core::time::Duration;
 use super::{context::link, filter::Filters, *};
 use crate::{
     alert::AlertBatch,
-    api::Call,
-    cli::Options,
+    cli::Settings,
+    engine::{Input, Request, Start, load_config},
     id::CallId,
     label::{Labels, Matcher, Matchers, Mode, Op},
     metrics::Build,
-    node::{Input, Start, load_config},
     persist::Saved,
     rng::Seed,
     silence::Silence,
-    simulation::{RecordingReceivers, Run, simulation_options, with_logging_integrations},
+    simulation::{RecordingReceivers, run::Run, simulation_settings, with_logging_integrations},
     time::{Instant, Now, Stamp},
 };
 
@@ -33,10 +32,10 @@ receivers: [{name: pager, log_configs: [{}]}, {name: web, log_configs: [{}]}]
 
 /// Returns the view of a node with alerts, each with labels and a summary, and silences.
 fn view(alerts: &[(&[(&str, &str)], &str)], silences: Vec<Silence>) -> Arc<View> {
-    let options = Options::default();
-    let config = load_config(CONFIG.as_bytes(), &options).expect("valid");
+    let settings = Settings::default();
+    let config = load_config(CONFIG.as_bytes(), &settings).expect("valid");
     let start = Start {
-        options: Arc::new(simulation_options(&options)),
+        settings: Arc::new(simulation_settings(&settings)),
         config: Arc::new(with_logging_integrations(config)),
         external_url: Arc::default(),
         hostname: Arc::default(),
@@ -52,9 +51,9 @@ fn view(alerts: &[(&[(&str, &str)], &str)], silences: Vec<Silence>) -> Arc<View>
         let times = (Some(Stamp::utc(NOW)), Some(Stamp::utc(NOW + Duration::from_secs(9000))));
         batch.push_labels(&Labels::from_pairs(labels.iter().copied()), &annotations, "", times);
     }
-    run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+    run.input(Input::Request(CallId(1), None, Request::PostAlerts(batch)));
     run.play_until(Instant::from_nanos(120_000_000_000));
-    run.node.view()
+    run.engine.view()
 }
 
 fn render(view: &View, path: &str, query: &str) -> String {
@@ -274,23 +273,6 @@ fn the_overview_counts_each_alert_of_the_tab_once() {
 }
 
 #[test]
-fn an_acknowledgement_mutes_nothing_and_skips_later_alerts() {
-    let is = |name, value| (name, Op::Equal, value);
-    let on = silence("a", &[is("alertname", "Down"), is("campana_on_it", "anna")]);
-    let old = Silence {
-        starts_at: NOW - Duration::from_secs(60),
-        ..silence("b", &[is("alertname", "Slow"), is("campana_on_it", "ben")])
-    };
-    let alerts: [(&[(&str, &str)], &str); 2] =
-        [(&[("alertname", "Down"), ("service", "a")], "x"), (&[("alertname", "Slow")], "x")];
-    let view = view(&alerts, vec![on, old]);
-    let page = render(&view, "/", "");
-    assert!(page.contains("acknowledged by <bdi>anna</bdi>") && !page.contains("ben"), "{page}");
-    assert!(page.contains("Firing <b>2</b>") && page.contains("Silenced <b>0</b>"));
-    assert!(render(&view, "/silences", "").contains("Active <b>0</b>"));
-}
-
-#[test]
 fn control_characters_in_a_matcher_survive_the_form() {
     let odd = "a\r\nb\u{1}\"\\";
     let query = [("set", "0"), ("name", "path"), ("way", "is"), ("value", odd)];
@@ -376,7 +358,7 @@ fn durations_and_counts_are_human_readable() {
 fn the_receiver_filter_uses_the_new_routes_during_a_regrouping() {
     let mut view = (*view(&[(&[("alertname", "Slow"), ("team", "web")], "")], Vec::new())).clone();
     let config = "route: {receiver: new}\nreceivers: [{name: new}]";
-    view.config = Arc::new(load_config(config.as_bytes(), &Options::default()).expect("valid"));
+    view.config = Arc::new(load_config(config.as_bytes(), &Settings::default()).expect("valid"));
     view.routed = 0;
     view.groups = self::view(&[], Vec::new()).groups.clone();
     assert!(render(&view, "/", "q=@receiver=new").contains("Slow"));

@@ -9,7 +9,7 @@ use super::{
     context::Context,
     formatting::{excerpt, plural, severity_of, short},
     layout::icon,
-    notified, people,
+    people,
 };
 use crate::{
     access::phone::mask_error,
@@ -203,11 +203,8 @@ impl Records<'_> {
                 }
                 EventKind::Silence(index, false) => {
                     let silence = &history.silences[index as usize];
-                    if silence.matches(self.labels) && !notified::is_ack(silence) {
+                    if silence.matches(self.labels) {
                         steps.push(self.silenced(now, silence));
-                    } else if let Some(who) = acknowledged_by(silence, self.labels) {
-                        let what = format!("Acknowledged by {who}");
-                        steps.push(Step::new(now, "ok", what, String::new()));
                     }
                 }
                 _ => {}
@@ -267,15 +264,6 @@ fn muted(at: Timestamp, cause: &MuteCause) -> Step {
     };
     let more = format!("{link} {}", cause.describe());
     Step::new(at, "hush", what, more)
-}
-
-/// Returns who acknowledged an alert, if `silence` is a new acknowledgement that matches it.
-fn acknowledged_by(silence: &Silence, labels: &Labels) -> Option<String> {
-    let set = silence.matcher_sets.first().filter(|_| notified::is_ack(silence))?;
-    let (own, others): (Vec<_>, Vec<_>) = set.iter().partition(|it| it.name() == "campana_on_it");
-    let is_set = silence.ends_at > silence.updated_at;
-    (is_set && others.iter().all(|it| it.matches(labels)))
-        .then(|| own.first().map(|it| it.value().to_owned()))?
 }
 
 /// Renders steps in their order.

@@ -319,5 +319,3 @@ pub struct WhatIfJob {
     /// The comparison or the error; `None` while the job is running.
     pub answer: Option<Result<Arc<Comparison>, String>>,
 }
-
-released_names!(view::compared);

@@ -169,5 +169,3 @@ pub(super) fn describe_notified(entry: Option<&nflog::Notified>, hash: u64) -> &
         Some(_) => "nothing of this alert",
     }
 }
-
-released_names!(view::explanation);

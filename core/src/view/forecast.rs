@@ -67,5 +67,3 @@ pub struct Forecast {
     /// For an alert, the notifications if it resolves now. For a silence, those sent at its expiry.
     pub second: Vec<ForecastNotification>,
 }
-
-released_names!(view::forecast);

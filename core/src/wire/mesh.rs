@@ -562,5 +562,3 @@ fn push<T>(items: &mut Vec<T>, item: T) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests;
-
-released_names!(wire::mesh);

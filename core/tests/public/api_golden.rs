@@ -16,10 +16,11 @@ use std::{
 
 use campana_core::{
     alert::{Mark, RouteLists, Store, Upserted, times},
-    api::{Action, Admit, Call, Head, QueryContext, Response, Site},
-    cli::{Options, resolve_external_url},
+    api::{Admit, Head, Next, QueryContext, Response, Site},
+    cli::{ExternalUrl, Settings},
     config::{LoadOptions, Origin, load},
     cow::Snapshot,
+    engine::Request,
     group::{Groups, Placed},
     id::GroupId,
     inhibit::Inhibitor,
@@ -80,24 +81,26 @@ const ALERTS: &str = r#"[
 ]"#;
 
 fn site() -> Site {
-    let options = Options::default();
-    let external = resolve_external_url(&options, "host", 9093).expect("a valid URL");
-    Site::new(&options, &external, 4)
+    let settings = Settings::default();
+    let external = ExternalUrl::resolve(&settings, "host", 9093).expect("a valid URL");
+    Site::with_settings(&settings, &external, 4)
 }
 
-fn post(site: &Site, target: &str, body: &str) -> Call {
+fn post(site: &Site, target: &str, body: &str) -> Request {
     let length = body.len().to_string();
     let headers = [("content-type", "application/json"), ("content-length", &*length)];
     let head = Head { method: "POST", target, headers: &headers };
     assert!(matches!(site.admit(&head), Admit::Read { .. }));
-    match site.handle(&head, body.as_bytes()).action {
-        Action::Call(call) => call,
+    match site.route(&head, body.as_bytes(), None).action {
+        Next::Request(_, request) => request,
         action => panic!("{action:?}"),
     }
 }
 
 fn post_silence(site: &Site, silences: &mut Silences, now: Timestamp, id: u128, body: &str) {
-    let Call::PutSilence(draft) = post(site, "/api/v2/silences", body) else { panic!("a silence") };
+    let Request::PutSilence(draft) = post(site, "/api/v2/silences", body) else {
+        panic!("a silence")
+    };
     silences.set(now, *draft, || Uuid::from_u128(id)).expect("an acceptable silence");
 }
 
@@ -147,7 +150,9 @@ fn view_of(alerts: &str) -> View {
     let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(1 << 20) };
     let config = load(CONFIG.as_bytes(), &origin, &rules).expect("a valid configuration");
     let now = Now { instant: Instant::from_nanos(0), wall: WALL };
-    let Call::PostAlerts(batch) = post(&site, "/api/v2/alerts", alerts) else { panic!("alerts") };
+    let Request::PostAlerts(batch) = post(&site, "/api/v2/alerts", alerts) else {
+        panic!("alerts")
+    };
     let mut alerts = Store::new(0);
     let mut groups = Groups::new(now.instant);
     let mut inhibitor = Inhibitor::new(config.inhibit_rules.clone());
@@ -214,8 +219,8 @@ fn ask(view: &View, target: &str) -> Response {
     let head = Head { method: "GET", target, headers: &[] };
     let traffic = Traffic::new(8);
     let side = side(&traffic);
-    match site.handle(&head, b"").action {
-        Action::Query(query) => query.response(&site, &Arc::new(view.clone()), WALL, &side),
+    match site.route(&head, b"", None).action {
+        Next::Query(query) => query.response(&site, &Arc::new(view.clone()), WALL, &side),
         action => panic!("{target}: {action:?}"),
     }
 }
@@ -271,7 +276,7 @@ fn a_chunked_list_equals_the_whole() {
         let whole = ask(&view, &target).body;
         for chunk_size in (1..whole.len() + 3).chain([usize::MAX]) {
             let head = Head { method: "GET", target: &target, headers: &[] };
-            let Action::Query(query) = site.handle(&head, b"").action else { panic!("a query") };
+            let Next::Query(query) = site.route(&head, b"", None).action else { panic!("a query") };
             let (response, mut rest) = query.begin(&site, &view, WALL, &side, chunk_size);
             let mut all = response.body;
             let mut out = Vec::new();

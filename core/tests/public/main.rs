@@ -2,9 +2,6 @@
 
 mod api_golden;
 mod config_golden;
-mod deprecated;
 mod every_kind;
-mod first_example;
 mod notify_golden;
-mod old_paths;
 mod webhook_doc;

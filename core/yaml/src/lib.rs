@@ -7,9 +7,4 @@
 
 extern crate alloc;
 
-// First, because other modules call its macro.
-#[macro_use]
-mod compat;
-
-pub mod limits;
 pub mod yaml;

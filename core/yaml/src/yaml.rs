@@ -16,5 +16,3 @@ pub use self::{
     load::load,
     node::{Form, Node, Scalar, Value},
 };
-
-released_names!(yaml);

@@ -7,9 +7,9 @@ use std::{
 
 use async_io::Async;
 use campana_core::{
+    client::response::RESPONSE_BYTES_MAX,
     client::{HttpConfig, Secret, egress::Egress},
     event::{Format, Level},
-    limits::RESPONSE_BYTES_MAX,
 };
 use campana_host::log::Log;
 use http_body_util::BodyExt as _;

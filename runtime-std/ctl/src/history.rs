@@ -12,8 +12,8 @@ use campana_core::{
         bundle, on_call::AnyEvent,
     },
     label::Regex,
-    limits::REPLAY_TOLERANCE,
     on_call::parse_printed_time,
+    simulation::compare::REPLAY_TOLERANCE,
     simulation::{compare::verify, excerpt::excerpt, past::repeat},
     time::{Stamp, Timestamp, duration},
     wire::{

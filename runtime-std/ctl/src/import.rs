@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{cli::parse_integer, limits::SILENCES_BODY_MAX, wire::text};
+use campana_core::{api::SILENCES_BODY_MAX, cli::parse_integer, wire::text};
 use serde::de::{Deserializer as _, Error, SeqAccess, Visitor};
 
 use crate::{

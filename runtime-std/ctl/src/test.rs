@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use campana_core::limits::CONFIG_PROBLEMS_MAX;
+use campana_core::config::CONFIG_PROBLEMS_MAX;
 use campana_host::files::{glob, read_text};
 use campana_sim::scenario::{
     coverage::Coverage,

@@ -12,8 +12,8 @@ use std::{
 };
 
 use campana_core::{
+    config::CONFIG_BYTES_MAX,
     config::{TemplateFile, glob},
-    limits::CONFIG_BYTES_MAX,
     persist::TOKENS_FILE,
     wire::text,
 };

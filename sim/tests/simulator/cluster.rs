@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use campana_core::nflog::notified;
+use campana_core::nflog::codec;
 use campana_sim::{
     Behaviour, Fleet, HostSpec, Notification,
     fleet::{PAGER, config},
@@ -165,7 +165,8 @@ fn a_resolution_muted_during_the_peer_wait_is_not_logged_as_notified() {
     assert_eq!(delivered(&fleet), [(0, "firing")]);
     let node = fleet.world.node(fleet.host(1)).expect("it runs");
     let (_, entry) = node.nflog().iter().next().expect("an entry");
-    let notified = entry.firing.len() + notified::unconfirmed_alerts(entry).len();
+    let notified =
+        entry.firing.len() + codec::numbers(&entry.receiver_data, codec::UNCONFIRMED).len();
     assert_eq!((notified, entry.resolved.len()), (1, 0), "the receiver got no resolution");
 }
 

@@ -9,7 +9,7 @@ use crate::seeds::for_each_seed;
 use campana_core::{
     cli::Settings,
     history::{EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, bundle},
-    limits::REPLAY_TOLERANCE,
+    simulation::compare::REPLAY_TOLERANCE,
     simulation::{
         compare::verify,
         excerpt::excerpt,

@@ -15,10 +15,10 @@ fuzz_target!(|request: (&str, &[u8])| {
     for method in ["GET", "POST"] {
         let head = Head { method, target, headers: &headers };
         let _ = site.admit(&head);
-        let _ = site.handle(&head, body);
+        let _ = site.route(&head, body, None);
     }
     for target in ["/api/v2/alerts", "/api/v2/silences"] {
         let head = Head { method: "POST", target, headers: &headers };
-        let _ = site.handle(&head, body);
+        let _ = site.route(&head, body, None);
     }
 });

@@ -2,7 +2,7 @@
 #![no_main]
 
 use campana_core::{
-    limits::GOSSIP_UNPACKED_BYTES_MAX,
+    wire::memberlist::GOSSIP_UNPACKED_BYTES_MAX,
     wire::{
         memberlist::{Message, StreamReader, decode_packet},
         msgpack::Writer,

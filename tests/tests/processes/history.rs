@@ -25,9 +25,9 @@ use campana_core::{
     engine::{self, Input, Request, Start, load_config},
     id::CallId,
     label::Labels,
-    limits::REPLAY_TOLERANCE,
     persist::Saved,
     rng::Seed,
+    simulation::compare::REPLAY_TOLERANCE,
     simulation::{
         run::{Run, World, successful_result},
         with_logging_integrations,

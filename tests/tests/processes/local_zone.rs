@@ -8,7 +8,7 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use campana_core::limits::REPLAY_TOLERANCE;
+use campana_core::simulation::compare::REPLAY_TOLERANCE;
 use campana_tests::{
     drivers::{Ctl, Launcher, Output, Program},
     sink::Sink,

@@ -13,7 +13,7 @@ use std::{
 
 use campana_core::{
     cli::{self, Parsed},
-    limits::REPLAY_TOLERANCE,
+    simulation::compare::REPLAY_TOLERANCE,
 };
 use campana_tests::{
     drivers::{Launcher, Output, Program, built_program, ctl},
@@ -258,7 +258,7 @@ fn campana_specific_features_are_in_the_manual() {
 
     // Conversely, everything that the pages name must exist. The acknowledgement label of silences
     // only looks like a metric.
-    let known = |metric: &&str| metrics.contains(metric) || *metric == "campana_on_it";
+    let known = |metric: &&str| metrics.contains(metric);
     for start in ["campana_", "alertmanager_"] {
         let unknown = words(&manual, start, named).into_iter().filter(|metric| !known(metric));
         problems.extend(unknown.map(str::to_owned));

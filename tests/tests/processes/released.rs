@@ -74,7 +74,7 @@ fn get(program: &Program, name: &str) -> Value {
 fn data_of_released_versions_loads_completely(executable: &Path) {
     for end in ["clean", "crashed"] {
         let sample = format!("{end}.tar.gz");
-        for release in releases_with(&sample, 8) {
+        for release in releases_with(&sample, 9) {
             open(executable, &release.join(&sample), &release.join(format!("{end}.json")));
         }
     }
@@ -82,7 +82,7 @@ fn data_of_released_versions_loads_completely(executable: &Path) {
 
 #[test]
 fn a_released_bundle_exports_the_same_history() {
-    for release in releases_with("sample.campana", 7) {
+    for release in releases_with("sample.campana", 8) {
         let expected = events(&fs::read(release.join("history.jsonl")).expect("it is there"));
         assert_exports(&release, "--history=sample.campana", &expected);
     }
@@ -109,7 +109,7 @@ fn assert_exports(directory: &Path, source: &str, expected: &Value) {
 #[test]
 fn the_api_keeps_its_released_operations_and_fields() {
     let current = api_items(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/src/api"));
-    for release in releases_with("openapi.yaml", 5) {
+    for release in releases_with("openapi.yaml", 6) {
         let released = api_items(&release);
         assert!(released.contains("/paths//whoami/get/responses/200"), "{released:#?}");
         assert_eq!(Vec::from_iter(released.difference(&current)), [""; 0]);
@@ -141,7 +141,7 @@ const WITH_EXTENSIONS: [&str; 2] =
     ["--config.file=config.yml", "--config.extensions-file=extensions.yml"];
 
 fn released_on_call_records_load_completely(executable: &Path) {
-    for release in releases_with("on-call.tar.gz", 6) {
+    for release in releases_with("on-call.tar.gz", 7) {
         let sample = release.join("on-call.tar.gz");
         let (program, directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("on-call.json"));
@@ -159,7 +159,7 @@ fn released_on_call_records_load_completely(executable: &Path) {
 
 /// The sample has an override, an alert that has paged its person, and a failed heartbeat.
 fn released_overrides_load_completely(executable: &Path) {
-    for release in releases_with("schedules.tar.gz", 5) {
+    for release in releases_with("schedules.tar.gz", 6) {
         let sample = release.join("schedules.tar.gz");
         let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("schedules.json"));
@@ -177,7 +177,7 @@ fn released_overrides_load_completely(executable: &Path) {
 
 /// The sample has changed annotations and configurations, and an alert that was escalated by hand.
 fn released_deltas_load_completely(executable: &Path) {
-    for release in releases_with("deltas.tar.gz", 4) {
+    for release in releases_with("deltas.tar.gz", 5) {
         let sample = release.join("deltas.tar.gz");
         let recorded = read_json(&release.join("deltas.json"));
         assert_exports(unpack(&sample).path(), "--history=data", &recorded["history"]);
@@ -238,7 +238,7 @@ fn open(executable: &Path, sample: &Path, recorded: &Path) {
     let metrics = program.request("GET", "/metrics", b"").expect("a response").body;
     let metrics = String::from_utf8_lossy(&metrics);
     let read = |release: &PathBuf| fs::read_to_string(release.join("metrics")).expect("text");
-    let released: String = releases_with("metrics", 7).iter().map(read).collect();
+    let released: String = releases_with("metrics", 8).iter().map(read).collect();
     for name in released.lines() {
         assert!(metrics.contains(&format!("# TYPE {name} ")), "the metric {name} is missing");
     }

@@ -1,7 +1,7 @@
 //! The layers of core: which modules use which.
 //!
 //! The order spans `campana-core` and the crates below it. Modules of the same name in several
-//! crates, such as `limits` and `wire`, count as one.
+//! crates, such as `wire`, count as one.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +43,7 @@ const LAYERS: [&[&str]; 11] = [
     &["view"],
     &["request", "cli", "engine"],
     &["ui", "api"],
-    &["simulation", "work", "compat", "limits"],
+    &["simulation", "work"],
 ];
 
 /// What breaks the order and may, each with its reason: `(user, used, reason)`.
@@ -178,71 +178,6 @@ fn only_the_wiring_sees_the_engine() {
         problems.extend(places.map(|at| format!("{}:{}", source.path, line_of(code, at))));
     }
     report("components never see the engine, and `impl Engine` is in three files", &problems);
-}
-
-#[test]
-fn only_compat_uses_the_released_api() {
-    // Other things have some of these names, so a path counts only with its parent.
-    const RELEASED: [(&str, &[&str]); 3] = [
-        ("api", &["Action", "Call", "Handled", "Reply", "Request"]),
-        ("cli", &["Invocation", "Options", "parse", "parse_with_extensions"]),
-        ("simulation", &["Run", "Simulation", "World", "simulate", "successful_result"]),
-    ];
-    const AT_ROOT: [&str; 9] =
-        ["node", "drive", "Call", "Reply", "Options", "Node", "Input", "Output", "Start"];
-    let mut problems = Vec::new();
-    for source in &sources() {
-        let own = source.path.strip_prefix("core/src/").map(module);
-        // The tests of core also cover the adapter.
-        if own == Some("compat") || source.path.starts_with("core/tests/") {
-            continue;
-        }
-        let code = &source.product;
-        let mut check = |parent: &str, names: &[&str]| {
-            let mut used = Vec::new();
-            for at in words(code, parent).map(|at| at + parent.len()) {
-                code[at..].strip_prefix("::").inspect(|rest| heads(rest, at + 2, &mut used));
-            }
-            for (name, at) in used.iter().filter(|it| names.contains(&&*it.0)) {
-                problems.push(format!("{}:{}: {name}", source.path, line_of(code, *at)));
-            }
-        };
-        check(if own.is_some() { "crate" } else { "campana_core" }, &AT_ROOT);
-        for (parent, names) in RELEASED {
-            check(parent, names);
-            if own == Some(parent) {
-                check("super", names);
-            }
-        }
-    }
-    report("only `compat` uses the released API; use `engine`", &problems);
-}
-
-#[test]
-fn limits_are_defined_beside_their_code() {
-    let mut problems = Vec::new();
-    for source in sources().iter().filter(|it| it.core_path().map(module) == Some("limits")) {
-        let places = words(&source.code, "const").map(|at| line_of(&source.code, at));
-        problems.extend(places.map(|line| format!("{}:{line}", source.path)));
-    }
-    report("`limits` only re-exports; define a limit in the module that enforces it", &problems);
-}
-
-#[test]
-fn deprecated_aliases_are_in_compat() {
-    let mut problems = Vec::new();
-    for source in &sources() {
-        if source.core_path().map(module).is_none_or(|module| module == "compat") {
-            continue;
-        }
-        for (at, _) in source.code.match_indices("#[deprecated") {
-            let item = source.code[at..].lines().find(|it| !it.trim_start().starts_with("#["));
-            if item.is_some_and(|it| it.starts_with("pub use") || it.starts_with("pub type")) {
-                problems.push(format!("{}:{}", source.path, line_of(&source.code, at)));
-            }
-        }
-    }
-    report("a released name is a row of `released_names!` in its crate's `compat`", &problems);
 }
 
 #[test]

@@ -44,7 +44,6 @@ macro_rules! events {
             )*},
         )*}
 
-        #[allow(deprecated, reason = "programs can still log deprecated events")]
         impl Event {
             /// Returns the event's severity.
             #[allow(unused_variables, reason = "few levels depend on the fields")]
@@ -400,38 +399,6 @@ events! {
     InputIgnored { what: String, id: u64 }
         => Debug, "", "Discarded an I/O result for a cancelled or unknown request";
 
-    // Deprecated: kept for programs written against 0.1
-
-    /// A route's `repeat_interval` exceeds the retention of the notification log.
-    #[deprecated(since = "0.2.0", note = "the node never emits it")]
-    RepeatBeyondRetention { repeat_interval: Duration, retention: Duration, route: String }
-        => Warn, "configuration",
-        "repeat_interval is greater than the data retention period, notifications may repeat early";
-    /// A route's `repeat_interval` is shorter than its `group_interval`.
-    #[deprecated(since = "0.2.0", note = "the node never emits it")]
-    RepeatBelowGroupInterval { repeat_interval: Duration, group_interval: Duration, route: String }
-        => Warn, "configuration",
-        "repeat_interval is less than group_interval, notifications repeat at group_interval";
-    /// A notification was cancelled by a reload, a shutdown or the removal of its group.
-    #[deprecated(since = "0.2.0", note = "the node never emits it")]
-    NotifyCanceled { group_key as "aggrGroup": Arc<str>, num_alerts: u64, err: String }
-        => Debug, "dispatcher", "Notify for alerts canceled";
-    /// A stored silence has matchers that cannot be parsed.
-    #[deprecated(since = "0.2.0", note = "the node never emits it")]
-    SilenceBroken { id: Arc<str>, err: String }
-        => Error, "silences", "Silence has invalid matchers and mutes no alerts";
-    /// Two inhibition rules share a name.
-    #[deprecated(since = "0.2.0", note = "the node never emits it")]
-    InhibitRuleNameRepeated { name: Arc<str> }
-        => Debug, "inhibitor", "Inhibition rules share a name";
-    /// A request ended with a server error.
-    #[deprecated(since = "0.2.0", note = "the node never emits it")]
-    RequestFailed { method: String, path: String, code: u16, err: String }
-        => Error, "api", "Request failed";
-    /// A GET request was rejected because too many are in flight.
-    #[deprecated(since = "0.2.0", note = "the node never emits it")]
-    RequestsLimited { limit: u64 } => Warn, "api", "Too many concurrent GET requests";
-
     // TLS
 
     /// A certificate, key or CA file changed, and its new content cannot be used.
@@ -440,10 +407,6 @@ events! {
 
     // Access control
 
-    /// A user changed something. The user is empty for an anonymous client.
-    #[deprecated(since = "0.3.0", note = "the node emits `UserActionSucceeded`")]
-    UserAction { user: Arc<str>, address: Arc<str>, action: Arc<str>, object: Arc<str> }
-        => Info, "audit", "User action";
     /// The access rules refused a request. `suppressed` counts earlier ones that were not logged.
     AccessDenied {
         user: Arc<str>, address: Arc<str>, action: Arc<str>, object: Arc<str>, err: Arc<str>,

@@ -19,7 +19,7 @@ use crate::{
 
 /// Maximum bytes of a value in a log line. Group keys contain the matchers of their routes, which
 /// may list thousands of hosts.
-pub const LOG_VALUE_BYTES_MAX: usize = 4096;
+pub(crate) const LOG_VALUE_BYTES_MAX: usize = 4096;
 
 /// The format of log lines.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

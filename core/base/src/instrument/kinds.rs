@@ -22,15 +22,6 @@ impl Counter {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Gauge(pub f64);
 
-impl Gauge {
-    /// Sets the value from a count.
-    #[deprecated(since = "0.2.0", note = "assign to the public field")]
-    #[inline]
-    pub fn set_count(&mut self, n: u64) {
-        self.0 = n as f64;
-    }
-}
-
 /// The bucket bounds of most duration histograms, in seconds.
 pub const SECONDS: [f64; 11] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
 

@@ -268,8 +268,6 @@ fn go_quote(text: &str) -> String {
     out
 }
 
-released_names!(time::duration);
-
 #[cfg(test)]
 mod tests {
     use alloc::string::ToString as _;

@@ -146,5 +146,3 @@ impl ConnectionPlan {
         SendError { kind: SendErrorKind::Connection, message: format!("{prefix}{why}") }
     }
 }
-
-released_names!(client::connection_plan);

@@ -149,5 +149,3 @@ impl fmt::Display for SendError {
 }
 
 impl core::error::Error for SendError {}
-
-released_names!(client::exchange);

@@ -71,5 +71,3 @@ pub fn shorten(mut text: String, max: usize) -> String {
     }
     text
 }
-
-released_names!(client::redactor);

@@ -17,7 +17,7 @@ use super::{
 use crate::wire::url::resolve;
 
 /// Maximum redirects followed for one request; one more is an error.
-pub const REDIRECTS_MAX: usize = 10;
+pub(crate) const REDIRECTS_MAX: usize = 10;
 
 /// How long the GET that follows a 303 may take. It only looks for a login page, so the request
 /// counts as delivered after this time.

@@ -275,5 +275,3 @@ fn add_configured(
         }
     }
 }
-
-released_names!(client::request);

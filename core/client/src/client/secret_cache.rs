@@ -124,5 +124,3 @@ impl SecretCache {
         tail.take_while(move |(name, _)| name.starts_with(prefix))
     }
 }
-
-released_names!(client::secret_cache);

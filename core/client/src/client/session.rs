@@ -305,5 +305,3 @@ impl HttpSession {
         }
     }
 }
-
-released_names!(client::session);

@@ -716,5 +716,3 @@ impl fmt::Debug for Mail {
             .finish()
     }
 }
-
-released_names!(client::smtp);

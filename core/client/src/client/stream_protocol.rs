@@ -62,5 +62,3 @@ pub trait StreamProtocol: Send {
     /// The reason why it failed, or why its outcome is unknown.
     fn result(&self) -> Result<HttpResponse, SendError>;
 }
-
-released_names!(client::stream_protocol);

@@ -20,11 +20,11 @@ use crate::time::Instant;
 
 /// Maximum bytes of records queued per key for sending by stream; beyond that, the oldest are
 /// dropped and arrive by full exchange. A storm of 50,000 notifications fits.
-pub const GOSSIP_BULK_BYTES_MAX: usize = 16 << 20;
+pub(crate) const GOSSIP_BULK_BYTES_MAX: usize = 16 << 20;
 
 /// Maximum bytes of records per stream; the rest waits for the next one. Far below the limit of any
 /// peer (20 MiB), and large enough for a storm of 5,000 notifications.
-pub const GOSSIP_BULK_MESSAGE_BYTES: usize = 1 << 20;
+pub(crate) const GOSSIP_BULK_MESSAGE_BYTES: usize = 1 << 20;
 
 /// The delay before a failed stream is retried.
 const RETRY: Duration = Duration::from_secs(1);

@@ -17,7 +17,7 @@ use crate::{event::Event, time::Instant};
 
 /// Maximum failed peers that are kept for reconnection; beyond that, the one that failed first is
 /// dropped. Bounds the state left behind by unknown nodes that keep joining and leaving.
-pub const GOSSIP_FAILED_PEERS_MAX: usize = 1024;
+pub(crate) const GOSSIP_FAILED_PEERS_MAX: usize = 1024;
 
 /// Maximum concurrent outbound full exchanges; further peers are queued.
 pub const GOSSIP_DIALS_MAX: usize = 16;

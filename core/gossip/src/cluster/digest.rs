@@ -11,7 +11,7 @@ use crate::hash::xxh64;
 
 /// Maximum digests by which members compare their records, 8 bytes each. Beyond a million records
 /// each digest covers more of them, so more are transferred per missing record.
-pub const GOSSIP_DIGESTS_MAX: usize = 1 << 16;
+pub(crate) const GOSSIP_DIGESTS_MAX: usize = 1 << 16;
 
 /// The target number of records per bucket. Fewer make the digest larger; more increase the records
 /// sent for each missing one.

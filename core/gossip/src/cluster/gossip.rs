@@ -36,15 +36,15 @@ use crate::{
 
 /// Maximum cluster size at which each record is sent directly to every member, which covers most
 /// Alertmanager clusters. In larger ones, a few random members get it and pass it on.
-pub const GOSSIP_FULL_FANOUT_MAX: usize = 8;
+pub(crate) const GOSSIP_FULL_FANOUT_MAX: usize = 8;
 
 /// Maximum records queued for gossip packets. The queue is pruned to this size every 15 minutes, as
 /// in Alertmanager; other members' records beyond it are not relayed, and arrive by full exchange.
-pub const GOSSIP_QUEUE_MAX: usize = 4096;
+pub(crate) const GOSSIP_QUEUE_MAX: usize = 4096;
 
 /// Maximum records of a full exchange that are relayed; other members get the rest through their
 /// own exchanges. Keeps a joining node from rebroadcasting its whole state.
-pub const GOSSIP_FULL_STATE_RELAYS_MAX: usize = 128;
+pub(crate) const GOSSIP_FULL_STATE_RELAYS_MAX: usize = 128;
 
 /// Maximum concurrent outbound record streams; further members are queued.
 pub const GOSSIP_BULK_STREAMS_MAX: usize = 64;

@@ -28,7 +28,7 @@ use crate::{
 
 /// Maximum gossip log topics that are remembered to suppress repeated lines for some minutes.
 /// Further topics are only counted.
-pub const GOSSIP_LOG_TOPICS_MAX: usize = 256;
+pub(crate) const GOSSIP_LOG_TOPICS_MAX: usize = 256;
 
 /// The progress of leaving the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -33,7 +33,7 @@ use crate::{
 
 /// Maximum members of the gossip cluster, including dead ones that are not yet removed: as many as
 /// fit in one full exchange. Further unknown members are ignored.
-pub const GOSSIP_MEMBERS_MAX: usize = GOSSIP_NODES_MAX;
+pub(crate) const GOSSIP_MEMBERS_MAX: usize = GOSSIP_NODES_MAX;
 
 /// The member table, borrowed with the components that a change of a member affects.
 pub(super) struct Membership<'a> {

@@ -24,7 +24,7 @@ use crate::{
 /// Maximum concurrent indirect pings relayed for other members. Further requests are dropped, and
 /// the requester counts the missing nack against its own health. Healthy members request at most
 /// three per second each.
-pub const GOSSIP_RELAYS_MAX: usize = 4096;
+pub(crate) const GOSSIP_RELAYS_MAX: usize = 4096;
 
 /// The minimum protocol version with TCP pings.
 const TCP_PING_PROTOCOL: u8 = 3;

@@ -19,7 +19,7 @@ use crate::{event::Event, time::Instant};
 
 /// Maximum total time that a joining node waits for its peers' state, even while the transfer makes
 /// progress, before it notifies without it. A gigabyte takes two minutes on a typical network.
-pub const GOSSIP_STATE_WAIT_MAX: Duration = Duration::from_secs(600);
+pub(crate) const GOSSIP_STATE_WAIT_MAX: Duration = Duration::from_secs(600);
 
 /// The minimum number of polls before Alertmanager settles. It polls longer while the number of
 /// members changes; here the send leases prevent the duplicates that the longer wait avoids.

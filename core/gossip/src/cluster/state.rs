@@ -19,19 +19,19 @@ use crate::{
 
 /// Maximum bytes of records that this node sends in one exchange to a peer that expects the whole
 /// state at once; the rest follows in chunks. Alertmanager 0.34 rejects more than 20 MiB.
-pub const GOSSIP_STATE_SENT_MAX: usize = 16 << 20;
+pub(crate) const GOSSIP_STATE_SENT_MAX: usize = 16 << 20;
 
 /// Bytes of records per chunk of a state transfer, between members that request chunks one by one.
 /// Large enough to outweigh the cost of the request, and small enough for a slow link.
-pub const GOSSIP_CHUNK_BYTES: usize = 2 << 20;
+pub(crate) const GOSSIP_CHUNK_BYTES: usize = 2 << 20;
 
 /// Chunk bytes per record of the state, if that gives larger chunks, up to
 /// [`GOSSIP_CHUNK_BYTES_MAX`]. Chunks grow with the state because both sides scan all their records
 /// for each chunk.
-pub const GOSSIP_CHUNK_BYTES_PER_RECORD: usize = 8;
+pub(crate) const GOSSIP_CHUNK_BYTES_PER_RECORD: usize = 8;
 
 /// Maximum bytes of records per chunk: at 10 Mbit/s it arrives within the usual stream timeout.
-pub const GOSSIP_CHUNK_BYTES_MAX: usize = 8 << 20;
+pub(crate) const GOSSIP_CHUNK_BYTES_MAX: usize = 8 << 20;
 
 /// Maximum bytes of records in the request of a periodic exchange between members that compare
 /// digests. Of a larger state, only the differing records are pushed, after the response.

@@ -31,7 +31,7 @@ use crate::{
 
 /// Maximum total bytes buffered for incomplete streams from peers: two of the largest. A stream
 /// that would exceed the limit is closed.
-pub const GOSSIP_HELD_BYTES_MAX: usize = 2 * GOSSIP_PACKED_BYTES_MAX;
+pub(crate) const GOSSIP_HELD_BYTES_MAX: usize = 2 * GOSSIP_PACKED_BYTES_MAX;
 
 /// Maximum concurrent inbound gossip streams; further ones are closed immediately.
 pub const GOSSIP_STREAMS_MAX: usize = 512;

@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// Maximum members that receive a chunked state transfer concurrently; others are queued.
-pub const GOSSIP_FEEDS_MAX: usize = 4;
+pub(crate) const GOSSIP_FEEDS_MAX: usize = 4;
 
 /// The delay before retrying a failed chunk request or push.
 const RETRY: Duration = Duration::from_secs(1);

@@ -312,8 +312,6 @@ impl<'a> Frame<'a> {
     }
 }
 
-released_names!(wire::gossip);
-
 #[cfg(test)]
 mod tests {
     use alloc::{string::String, vec};

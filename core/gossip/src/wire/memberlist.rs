@@ -26,10 +26,12 @@ pub use self::{
     label::{LabelError, label_bytes},
     pack::UnpackError,
     packet::{
-        COMPOUND_PARTS_MAX, PART_OVERHEAD, PacketError, decode_packet, packet_room, packets,
-        takes_checksum,
+        COMPOUND_PARTS_MAX, GOSSIP_UNPACKED_BYTES_MAX, PART_OVERHEAD, PacketError, decode_packet,
+        packet_room, packets, takes_checksum,
     },
-    stream::{StreamError, StreamReader, encode_stream, encode_stream_plainly},
+    stream::{
+        GOSSIP_PACKED_BYTES_MAX, StreamError, StreamReader, encode_stream, encode_stream_plainly,
+    },
 };
 
 /// A member's supported versions, as in the field `Vsn`: the minimum, maximum and current version

@@ -19,7 +19,7 @@ use super::{
 pub use crate::client::SessionInput;
 use crate::{
     client::{
-        Cause, Exchange, HttpResponse, HttpSession, Outcome, Request,
+        Cause, Exchange, HttpResponse, HttpSession, Outcome,
         files::Files,
         http::Auth,
         outcome::fail,
@@ -73,8 +73,6 @@ pub struct Attempt {
     seen_warnings: Vec<String>,
     /// See [`Attempt::unreached`].
     unreached: Vec<String>,
-    /// The request that is sent instead of the integration's own; see [`Attempt::of`].
-    single_request: Option<Box<Request>>,
     /// The memory as it was when its changes were last taken.
     baseline: Arc<SecretCache>,
     /// Set if the last step asks for a request that is serialized per account.
@@ -136,7 +134,6 @@ impl Attempt {
             warnings: None,
             seen_warnings: Vec::new(),
             unreached: Vec::new(),
-            single_request: None,
         }
     }
 
@@ -148,13 +145,6 @@ impl Attempt {
     /// Returns the changes that the notification reports.
     pub const fn news(&self) -> &News {
         &self.news
-    }
-
-    /// Begins an attempt that sends one request with the `http_config` of the job's integration.
-    /// The integration's other settings are ignored. Any status but 2xx is a permanent failure.
-    #[deprecated(since = "0.2.0", note = "use `client::HttpSession`")]
-    pub fn of(now: Timestamp, nonce: u64, memory: Arc<SecretCache>, request: Request) -> Self {
-        Self { single_request: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
     }
 
     /// Redacts values from every error and warning, even those of settings that are not secrets.
@@ -185,9 +175,6 @@ impl Attempt {
 
     /// Handles an input and returns the next action. Pure, and meant to run off the event loop.
     pub fn step(&mut self, job: &Job, fed: SessionInput) -> Step {
-        if let Some(request) = self.single_request.clone() {
-            return self.step_single_request(job, fed, request);
-        }
         if matches!(fed, SessionInput::Start) {
             let integration = &job.integration;
             let optional = integration.kind.optional_files(&job.environment);
@@ -367,29 +354,6 @@ impl Attempt {
         false
     }
 
-    /// Advances an attempt that was created by [`Attempt::of`].
-    fn step_single_request(&mut self, job: &Job, fed: SessionInput, request: Box<Request>) -> Step {
-        if matches!(fed, SessionInput::Start) {
-            self.session.files = Files::new([], &job.integration.http);
-        }
-        let step = match self.session.feed(&job.sender(), fed) {
-            Next::Turn(None) => self.session.send(&job.sender(), request).into(),
-            Next::Turn(Some(response)) => {
-                let status = response.status;
-                self.responses.push(response);
-                Step::Done(match status {
-                    200..300 => Outcome::Delivered,
-                    _ => fail(format!("{} returned HTTP {status}", job.integration.name)),
-                })
-            }
-            next => next.into(),
-        };
-        if matches!(step, Step::Done(_)) {
-            self.keep.memory = self.session.learned().cloned();
-        }
-        step
-    }
-
     /// Records the warnings of a step, except those that an earlier step has already produced.
     fn record_warnings(&mut self, job: &Job, diagnostics: &Diagnostics) {
         let mut texts = diagnostics.warnings.take();
@@ -536,5 +500,3 @@ impl From<Next> for Step {
         }
     }
 }
-
-released_names!(notify::attempt);

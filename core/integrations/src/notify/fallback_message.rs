@@ -252,8 +252,6 @@ fn distinct(texts: impl Iterator<Item = String>) -> (Vec<String>, bool) {
     (found, false)
 }
 
-released_names!(notify::fallback_message);
-
 #[cfg(test)]
 mod tests {
     use alloc::vec;

@@ -118,5 +118,3 @@ impl Job {
         self.integration.sent_alerts(&self.notification)
     }
 }
-
-released_names!(notify::job);

@@ -594,8 +594,6 @@ pub fn template_data(data: &Data<'_>) -> template::Data {
     }
 }
 
-released_names!(notify::render);
-
 #[cfg(test)]
 mod tests {
     use alloc::vec;

@@ -318,8 +318,6 @@ fn job(
     }
 }
 
-released_names!(notify::sample_render);
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -334,5 +334,3 @@ impl<'a> AttemptContext<'a> {
         self.redactor.hide(text)
     }
 }
-
-released_names!(notify::service);

@@ -17,11 +17,11 @@ use crate::{
 
 /// Maximum alerts per request. The event loop ingests them in one step, at about a microsecond
 /// each. A larger request gets status 413.
-pub const ALERTS_PER_POST_MAX: usize = 50_000;
+pub(crate) const ALERTS_PER_POST_MAX: usize = 50_000;
 
 /// Maximum labels, and maximum annotations, of one posted alert or silence. Label lookup is linear
 /// in their number; an alert with more is rejected.
-pub const LABELS_PER_ALERT_MAX: usize = 1000;
+pub(crate) const LABELS_PER_ALERT_MAX: usize = 1000;
 
 /// Go's names for a label set and for one of its values, as they appear in error messages.
 const LABELS: [&str; 2] = [

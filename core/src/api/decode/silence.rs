@@ -24,11 +24,11 @@ use crate::{
 };
 
 /// Maximum body size of `POST /api/v2/silences` in bytes. A larger body gets status 413.
-pub const SILENCE_BODY_MAX: usize = 1 << 20;
+pub(crate) const SILENCE_BODY_MAX: usize = 1 << 20;
 
 /// Maximum silences per bulk request. The event loop ingests them in one step, at a few
 /// microseconds each. A larger request gets status 413.
-pub const SILENCES_PER_POST_MAX: usize = 10_000;
+pub(crate) const SILENCES_PER_POST_MAX: usize = 10_000;
 
 pub(super) const TEXT: &str = "value of type string";
 

@@ -1,4 +1,4 @@
-//! Acknowledgements and escalations, through HTTP requests to a node on virtual time.
+//! Acknowledgements and escalations, through HTTP requests to an engine on virtual time.
 
 use alloc::sync::Arc;
 
@@ -7,12 +7,17 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     config::join_extensions,
+    engine::{Input, Output, Start, load_config},
     id::CallId,
     metrics::{Process, Traffic},
-    node::{Input, Output, Start, load_config},
     persist::Saved,
     rng::Seed,
-    simulation::{RecordingReceivers, Run, World, forecast::make_forecast, simulation_options},
+    simulation::{
+        RecordingReceivers,
+        forecast::make_forecast,
+        run::{Run, World},
+        simulation_settings,
+    },
     time::{Instant, Now, Timestamp},
 };
 
@@ -38,13 +43,15 @@ escalations:
 #[derive(Default)]
 struct Clients {
     receivers: RecordingReceivers,
-    reply: Option<Reply>,
+    result: Option<request::RequestResult>,
 }
 
 impl World for Clients {
     fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
-        let Output::Reply(_, reply) = output else { return self.receivers.carry_out(now, output) };
-        self.reply = Some(reply);
+        let Output::Response(_, result) = output else {
+            return self.receivers.carry_out(now, output);
+        };
+        self.result = Some(result);
         None
     }
 }
@@ -58,11 +65,11 @@ impl Server {
     /// Starts a server on which `Disk` fires for the instances `a` and `b`, and `Slow` for `a`.
     /// Only `Disk` escalates. Two minutes have passed, and the chat is notified.
     fn start() -> Self {
-        let options = Options::default();
+        let settings = Settings::default();
         let text = join_extensions(CONFIG.as_bytes(), "extensions.yml", EXTENSIONS.as_bytes());
         let start = Start {
-            options: Arc::new(simulation_options(&options)),
-            config: Arc::new(load_config(&text, &options).expect("valid")),
+            settings: Arc::new(simulation_settings(&settings)),
+            config: Arc::new(load_config(&text, &settings).expect("valid")),
             external_url: Arc::default(),
             hostname: Arc::default(),
             gossip: None,
@@ -94,13 +101,13 @@ impl Server {
         if let Admit::Respond(response) = self.site.admit(head) {
             return response;
         }
-        match self.site.handle(head, body.as_bytes()).action {
-            Action::Respond(response) => response,
-            Action::Call(call) => {
-                self.run.input(Input::Call(CallId(1), call));
-                self.site.reply(head, self.run.world.reply.take().expect("a reply"))
+        match self.site.route(head, body.as_bytes(), None).action {
+            Next::Respond(response) => response,
+            Next::Request(actor, request) => {
+                self.run.input(Input::Request(CallId(1), actor, request));
+                self.site.respond(head, self.run.world.result.take().expect("a result"))
             }
-            Action::Query(query) => {
+            Next::Query(query) => {
                 let context = QueryContext {
                     traffic: &Traffic::new(1),
                     process: Process::default(),
@@ -108,7 +115,7 @@ impl Server {
                     give_way: || {},
                     foresee: make_forecast,
                 };
-                query.response(&self.site, &self.run.node.view(), self.run.now.wall, &context)
+                query.response(&self.site, &self.run.engine.view(), self.run.now.wall, &context)
             }
         }
     }

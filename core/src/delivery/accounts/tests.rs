@@ -56,7 +56,6 @@ impl Bench {
     /// Opens one delivery for each letter, which is the name of its receiver.
     fn open(&mut self, receivers: &str, (kind, http): &(Kind, HttpConfig)) -> Vec<DeliveryId> {
         let ids = receivers.chars().map(|name| {
-            #[expect(deprecated, reason = "a plan must set `patience`")]
             let plan = Plan {
                 flight: FlushId(1),
                 notification: Arc::new(notification(&name.to_string(), [firing("A")].into())),
@@ -64,7 +63,6 @@ impl Bench {
                 as_of: Timestamp::EPOCH,
                 since: self.now,
                 due: self.now,
-                patience: self.now,
                 errand: DeliveryPurpose::Group,
                 basis: Basis { wall: Timestamp::EPOCH, entry: None },
                 deadline: self.now + Duration::from_secs(300),

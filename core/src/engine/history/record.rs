@@ -49,7 +49,7 @@ use crate::{
 
 /// Maximum alerts, and notification log entries, in the snapshot at the start of a history file. A
 /// larger snapshot is omitted: it would take more space than the events.
-pub const HISTORY_STATE_MAX: usize = 20_000;
+pub(crate) const HISTORY_STATE_MAX: usize = 20_000;
 
 /// A notification that is delivered this long after it became due is recorded with its delay.
 const DELAY_MIN: Duration = Duration::from_secs(30);

@@ -297,7 +297,6 @@ fn key_of(flush: &Submission, integration: &Integration) -> Key {
 
 /// Returns the plan of a flush's notification, which has been pending `since` a time.
 #[inline]
-#[expect(deprecated, reason = "a plan must set `patience`")]
 fn plan_of(
     now: Now,
     flush: &Submission,
@@ -313,7 +312,6 @@ fn plan_of(
         as_of: now.wall,
         since,
         due: now.instant,
-        patience: now.instant,
         deadline: now.instant + flush.group_interval.max(FLUSH_TIME_MIN),
         errand: if is_group { DeliveryPurpose::Group } else { DeliveryPurpose::StandIn },
         basis: Basis { wall: now.wall, entry: None },

@@ -29,11 +29,11 @@ use crate::{
 
 /// Maximum bytes of history that a server reads for a what-if job. Decoded, they take many times as
 /// much memory. A larger request is rejected.
-pub const WHAT_IF_BYTES_MAX: u64 = 16 << 20;
+pub(crate) const WHAT_IF_BYTES_MAX: u64 = 16 << 20;
 
 /// How long a what-if job may run before it fails. Only one runs at a time, so it blocks all
 /// others.
-pub const WHAT_IF_TIME: Duration = Duration::from_secs(600);
+pub(crate) const WHAT_IF_TIME: Duration = Duration::from_secs(600);
 
 /// The state of the latest what-if job.
 #[derive(Debug, Default)]

@@ -9,7 +9,7 @@ use super::line::Line;
 
 /// Maximum events in a queue, unless they take less than 64 MiB. Further ones are dropped and
 /// counted. One post or flush produces all its events before any output can take one.
-pub const EVENTS_WAITING_MAX: usize = 16_384;
+pub(crate) const EVENTS_WAITING_MAX: usize = 16_384;
 
 /// This holds about 80,000 ordinary events.
 const BURST_BYTES_MAX: usize = 64 << 20;

@@ -25,7 +25,7 @@ use crate::{
 
 /// Maximum events queued for a URL that fails or hangs; further ones are dropped and counted. A URL
 /// that works may queue more, so that it can take a burst.
-pub const EVENTS_PER_OUTPUT_MAX: usize = 1024;
+pub(crate) const EVENTS_PER_OUTPUT_MAX: usize = 1024;
 
 /// After how long without a successful request a URL takes no burst.
 const STALLED_AFTER: Duration = Duration::from_secs(5);
@@ -43,7 +43,7 @@ pub const EVENT_POST_TRIES: usize = 3;
 pub const EVENT_POST_WAIT: Duration = Duration::from_millis(500);
 
 /// Maximum backoff between attempts.
-pub const EVENT_POST_WAIT_MAX: Duration = Duration::from_secs(30);
+pub(crate) const EVENT_POST_WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// Default maximum events per batch, if batching is enabled.
 pub const EVENT_BATCH_MAX: usize = 100;

@@ -10,7 +10,7 @@ use crate::{cluster::Source, engine::Records, id::WorkId, nflog, on_call::record
 
 /// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
 /// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".
-pub const TASK_BATCH_SIZE: usize = 256;
+pub(crate) const TASK_BATCH_SIZE: usize = 256;
 
 /// The cost of merging a record, removing a silence or grouping an alert, in visited items.
 const EXPENSIVE_ITEM_COST: usize = 16;

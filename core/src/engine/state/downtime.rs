@@ -28,11 +28,11 @@ use crate::{
 /// How far ahead an `endsAt` may be and still count as an expiry that the sender intends to renew.
 /// Prometheus resends every minute, or every evaluation, and sets `endsAt` four such intervals
 /// ahead. A later `endsAt` is taken as deliberate.
-pub const RENEWABLE_EXPIRY_MAX: Duration = Duration::from_secs(3600);
+pub(crate) const RENEWABLE_EXPIRY_MAX: Duration = Duration::from_secs(3600);
 
 /// How long after a restart an alert may keep firing if it was not explicitly resolved but expired
 /// while the process was down.
-pub const END_GRACE_MAX: Duration = RESENT_VALIDITY_MAX;
+pub(crate) const END_GRACE_MAX: Duration = RESENT_VALIDITY_MAX;
 
 /// A wake-up that is this late means a pause.
 const PAUSE_MIN: Duration = Duration::from_secs(2);

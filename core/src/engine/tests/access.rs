@@ -351,9 +351,6 @@ fn a_runtime_that_does_not_apply_the_rules_fails_closed() {
     assert_eq!(rig.engine.state.alerts().iter().count(), 0);
     let head = Head { method: "GET", target: "/api/v2/silences", headers: &[] };
     assert_eq!(rig.respond(site().route(&head, b"", None).action).status, 503);
-    // A released server does not even read the file.
-    let argv = ["campana", "--config.extensions-file=x.yml"].map(String::from);
-    assert!(crate::cli::parse(&argv, &mut |_| Err(String::new())).is_err());
 }
 
 #[test]

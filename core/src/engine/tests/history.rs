@@ -176,7 +176,8 @@ fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
     let replay_input = crate::history::replay_input(&history, Timestamp::ZERO, ends)
         .expect("the history has a start");
 
-    let again = crate::simulation::past::replay(&replay_input, None, &Default::default(), |_| {})
+    let again = crate::simulation::past::Replay::of(Arc::new(replay_input.into()), None)
+        .and_then(|replay| replay.finish(|_| {}))
         .expect("valid");
     let notified = |history: &RecordedHistory| {
         let history_filter = HistoryFilter {

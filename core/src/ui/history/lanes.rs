@@ -38,7 +38,7 @@ const LATE: Duration = Duration::from_secs(60);
 const ON_CALL_EVENTS_MAX: usize = 3;
 
 /// Maximum rows in the history timeline.
-pub const HISTORY_LANES_MAX: usize = 100;
+pub(crate) const HISTORY_LANES_MAX: usize = 100;
 
 /// The rows of the timeline.
 pub(super) struct Lanes<'a> {

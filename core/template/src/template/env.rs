@@ -10,15 +10,15 @@ use crate::time::Timestamp;
 
 /// Maximum nesting of templates, blocks and parentheses during execution, which is recursive. Go's
 /// limit of 100000 relies on growable stacks.
-pub const TEMPLATE_DEPTH_MAX: usize = 400;
+pub(crate) const TEMPLATE_DEPTH_MAX: usize = 400;
 
 /// Maximum steps of one rendering. A notification of 10000 alerts with 50 labels each takes about
 /// two million.
-pub const TEMPLATE_STEPS_MAX: u64 = 10_000_000;
+pub(crate) const TEMPLATE_STEPS_MAX: u64 = 10_000_000;
 
 /// Maximum bytes of one rendering, and of any intermediate string. The largest payload of any
 /// integration is an email of a few megabytes.
-pub const TEMPLATE_OUTPUT_MAX: usize = 16 << 20;
+pub(crate) const TEMPLATE_OUTPUT_MAX: usize = 16 << 20;
 
 /// The resource limits of one rendering.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -22,7 +22,7 @@ use super::{
 
 /// Maximum nesting of blocks and parentheses in a template source, `else if` counting as one level.
 /// The parser is recursive.
-pub const TEMPLATE_NESTING_MAX: usize = 200;
+pub(crate) const TEMPLATE_NESTING_MAX: usize = 200;
 
 type Result<T> = core::result::Result<T, ParseError>;
 

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// Maximum bytes of one template source. The default templates total 30 kilobytes.
-pub const TEMPLATE_BYTES_MAX: usize = 4 << 20;
+pub(crate) const TEMPLATE_BYTES_MAX: usize = 4 << 20;
 
 /// Maximum bytes of the text template strings that stay compiled; further ones are parsed for each
 /// notification. Receivers share most of their strings.

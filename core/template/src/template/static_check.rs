@@ -15,7 +15,7 @@ use super::{
 };
 
 /// Maximum static errors reported per template string; the next load reports the remaining ones.
-pub const TEMPLATE_ERRORS_MAX: usize = 10;
+pub(crate) const TEMPLATE_ERRORS_MAX: usize = 10;
 
 /// A sample value that represents its type; `None` if the type is unknown.
 type Sample = Option<Value>;

@@ -384,5 +384,3 @@ fn distance(a: &str, b: &str) -> usize {
     }
     row[b.len()].min(9)
 }
-
-released_names!(yaml::decode);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
+    history::HISTORY_WAIT,
     history::{
         Event, EventKind, Gap, GapCause, HistoryFilter, Lifecycle, MuteCause, MuteSource,
         NotificationRecord, RecordedHistory, Resolution,
@@ -10,7 +11,6 @@ use campana_core::{
         on_call::{AcknowledgementEvent, AnyEvent},
     },
     label::Severity,
-    limits::HISTORY_WAIT,
     on_call::{ManualEscalation, Override},
     silence::Silence,
     time::{Stamp, Timestamp},

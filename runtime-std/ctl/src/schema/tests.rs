@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use campana_core::{
     cli::Settings,
     config::{self, Origin, declarations, raw},
+    engine,
     engine::load_config,
     label::Mode,
-    limits,
     schema::{Context, Fallback, Section},
     time::duration::format_prometheus,
     yaml::{self, Cursor, Log, Problem},
@@ -60,13 +60,13 @@ fn the_defaults_of_webhook_outputs_are_those_of_the_recorder() {
         _ => None,
     });
     let applied = json!({
-        "timeout": format_prometheus(limits::EVENT_POST_TIMEOUT),
-        "workers": limits::EVENT_WORKERS,
-        "max_retries": limits::EVENT_POST_TRIES,
-        "retry_backoff": format_prometheus(limits::EVENT_POST_WAIT),
-        "batch_max_events": limits::EVENT_BATCH_MAX,
-        "batch_max_bytes": limits::EVENT_BATCH_BYTES,
-        "batch_flush_interval": format_prometheus(limits::EVENT_BATCH_WAIT),
+        "timeout": format_prometheus(engine::EVENT_POST_TIMEOUT),
+        "workers": engine::EVENT_WORKERS,
+        "max_retries": engine::EVENT_POST_TRIES,
+        "retry_backoff": format_prometheus(engine::EVENT_POST_WAIT),
+        "batch_max_events": engine::EVENT_BATCH_MAX,
+        "batch_max_bytes": engine::EVENT_BATCH_BYTES,
+        "batch_flush_interval": format_prometheus(engine::EVENT_BATCH_WAIT),
     });
     assert_eq!(described.collect::<Value>(), applied);
 }

@@ -3,7 +3,7 @@
 use campana_core::{
     cli::Settings,
     history::{HistoryFilter, RecordedHistory, bundle, on_call::ESCALATION_REASON},
-    limits::REPLAY_TOLERANCE,
+    simulation::compare::REPLAY_TOLERANCE,
     simulation::{
         compare::{Difference, verify},
         excerpt::excerpt,

@@ -11,9 +11,9 @@ use std::{
 
 use campana_core::{
     alert::Alert,
+    engine::HISTORY_FILE_BYTES,
     history::{Lifecycle, NotificationFields, Writer, bundle, file_name, header},
     label::Labels,
-    limits::HISTORY_FILE_BYTES,
     time::{Stamp, Timestamp},
 };
 use campana_tests::{

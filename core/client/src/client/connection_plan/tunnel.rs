@@ -6,15 +6,11 @@ use core::net::IpAddr;
 use crate::{
     client::{
         SendError, SendErrorKind,
-        http1::head::{HeadReader, RESPONSE_HEAD_BYTES_MAX},
+        http1::head::HeadReader,
         proxy::{Proxy, ProxyKind},
     },
     wire::url::join_host_port,
 };
-
-/// Maximum bytes of a proxy's response to `CONNECT`, of which only the status line matters. A
-/// longer one counts as a refusal.
-pub const PROXY_HEAD_BYTES_MAX: usize = RESPONSE_HEAD_BYTES_MAX;
 
 /// A sans-IO state machine for a proxy handshake.
 #[derive(Clone, Debug)]

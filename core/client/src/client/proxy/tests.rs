@@ -202,8 +202,10 @@ fn a_sloppy_response_to_connect_opens_the_tunnel() {
 
 #[test]
 fn connect_may_be_refused() {
-    let endless =
-        alloc::format!("HTTP/1.1 200 {}", "x".repeat(crate::limits::PROXY_HEAD_BYTES_MAX));
+    let endless = alloc::format!(
+        "HTTP/1.1 200 {}",
+        "x".repeat(crate::client::http1::head::RESPONSE_HEAD_BYTES_MAX)
+    );
     let config = config("http://proxy", "");
     for (response, want) in [
         ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "Proxy Authentication Required"),

@@ -9,7 +9,7 @@ use core::mem;
 
 /// Maximum bytes of one SMTP reply, including all its lines; a longer one ends the session. The
 /// longest legitimate replies, lists of extensions, have a few hundred bytes.
-pub const SMTP_REPLY_BYTES_MAX: usize = 32 << 10;
+pub(crate) const SMTP_REPLY_BYTES_MAX: usize = 32 << 10;
 
 /// One reply from the server.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,10 +9,10 @@ use super::{
 use crate::wire::msgpack::{MsgpackError, Reader, Writer, unexpected};
 
 /// Maximum bytes of a member's name. More than any host name.
-pub const GOSSIP_NAME_BYTES_MAX: usize = 1024;
+pub(crate) const GOSSIP_NAME_BYTES_MAX: usize = 1024;
 
 /// Maximum bytes of a member's metadata, as in memberlist.
-pub const GOSSIP_META_BYTES_MAX: usize = 512;
+pub(crate) const GOSSIP_META_BYTES_MAX: usize = 512;
 
 /// The message type bytes.
 pub(super) mod kind {

@@ -15,14 +15,14 @@ use crate::wire::msgpack::{MsgpackError, Reader};
 
 /// Maximum bytes of an outgoing packet without its checksum, as in Alertmanager; fits the usual
 /// Ethernet MTU of 1500.
-pub const GOSSIP_PACKET_BYTES: usize = 1400;
+pub(crate) const GOSSIP_PACKET_BYTES: usize = 1400;
 
 /// Maximum decompressed bytes of one received packet, summed over all compression layers. Peers
 /// send at most [`GOSSIP_PACKET_BYTES`], so this only stops decompression bombs.
 pub const GOSSIP_UNPACKED_BYTES_MAX: usize = 256 << 10;
 
 /// Maximum nesting of compound and compressed messages in one packet. Peers use two layers.
-pub const GOSSIP_NESTING_MAX: u32 = 4;
+pub(crate) const GOSSIP_NESTING_MAX: u32 = 4;
 
 /// The maximum number of messages in a compound: the count is one byte.
 pub const COMPOUND_PARTS_MAX: usize = 255;

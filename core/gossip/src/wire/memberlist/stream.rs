@@ -15,30 +15,30 @@ use crate::wire::msgpack::{MsgpackError, Reader, Writer};
 
 /// Maximum bytes of one structure on a stream, such as a member or a header; fits the longest name
 /// and metadata plus unknown fields.
-pub const GOSSIP_STRUCT_BYTES_MAX: usize = 8 << 10;
+pub(crate) const GOSSIP_STRUCT_BYTES_MAX: usize = 8 << 10;
 
 /// Maximum bytes of an error message on a stream; a longer one is rejected.
-pub const GOSSIP_ERROR_BYTES_MAX: usize = 4 << 10;
+pub(crate) const GOSSIP_ERROR_BYTES_MAX: usize = 4 << 10;
 
 /// Maximum members in one state exchange. Far above any Alertmanager cluster; memberlist itself
 /// allows a million.
-pub const GOSSIP_NODES_MAX: usize = 10_000;
+pub(crate) const GOSSIP_NODES_MAX: usize = 10_000;
 
 /// Maximum bytes of application state that a peer may send in one exchange, and of one user message
 /// on a stream. Alertmanager versions other than 0.34 send their whole state at once, and 200,000
 /// silences take this much. A larger state is rejected, and this node reports an incomplete sync.
-pub const GOSSIP_STATE_BYTES_MAX: usize = 256 << 20;
+pub(crate) const GOSSIP_STATE_BYTES_MAX: usize = 256 << 20;
 
 /// Maximum decompressed bytes of a stream: the state plus the member list.
-pub const GOSSIP_STREAM_BYTES_MAX: usize = GOSSIP_STATE_BYTES_MAX + (4 << 20);
+pub(crate) const GOSSIP_STREAM_BYTES_MAX: usize = GOSSIP_STATE_BYTES_MAX + (4 << 20);
 
 /// Bytes that a stream may decompress to regardless of its compressed size. Above this, the ratio
 /// is limited to [`GOSSIP_UNPACKED_FACTOR_MAX`], which makes decompression bombs costly to send.
-pub const GOSSIP_UNPACKED_FREE_BYTES: usize = 24 << 20;
+pub(crate) const GOSSIP_UNPACKED_FREE_BYTES: usize = 24 << 20;
 
 /// Maximum compression ratio of a stream above [`GOSSIP_UNPACKED_FREE_BYTES`]. Records compress far
 /// less, even with identical strings, since each has a unique key.
-pub const GOSSIP_UNPACKED_FACTOR_MAX: usize = 64;
+pub(crate) const GOSSIP_UNPACKED_FACTOR_MAX: usize = 64;
 
 /// Maximum bytes of a compressed stream. Compression can expand its input by half.
 pub const GOSSIP_PACKED_BYTES_MAX: usize = GOSSIP_STREAM_BYTES_MAX / 2 * 3;

@@ -7,7 +7,7 @@ use proptest::{collection::vec as bytes_of, prelude::*};
 
 use super::{body::kind, pack::*, *};
 use crate::{
-    limits::*,
+    wire::memberlist::{body::*, packet::*, stream::*},
     wire::{
         msgpack::{Reader, unexpected},
         vectors::*,
@@ -269,7 +269,7 @@ fn structures_of_the_newer_codec_are_read() {
     assert_eq!(read_stream(b"", &bytes), Some(Ok(StreamMessage::User(vec![7; 200]))));
     let node_map = "87a441646472a47f000001ab496e6361726e6174696f6e01a44d657461c0a44e616d65a5627261\
                     766fa4506f7274cd5a9aa5537461746500a356736ea6010502000000";
-    assert_eq!(body::read_node(&mut Reader::new(&hex(node_map))), Ok(node("bravo", 23194)));
+    assert_eq!(read_node(&mut Reader::new(&hex(node_map))), Ok(node("bravo", 23194)));
     let error = StreamMessage::Err("x".into());
     assert_eq!(read_stream(b"", &hex("0d81a54572726f72a178")), Some(Ok(error)));
     let packed = hex("0982a4416c676f00a3427566b70005083a05254c1e366fc29001566a4a99384ede040808");
@@ -308,7 +308,7 @@ fn encodings_that_alertmanager_accepts_are_accepted() {
         let text = format!("{map}a441646472a47f000001a44e616d65a162{vsn}");
         let mut expected = node("b", 0);
         (expected.vsn, expected.incarnation) = ([0; 6], 0);
-        assert_eq!(body::read_node(&mut Reader::new(&hex(&text))), Ok(expected));
+        assert_eq!(read_node(&mut Reader::new(&hex(&text))), Ok(expected));
     }
     assert_eq!(read_stream(b"", &[0x63]), Some(Err(StreamError::Kind(0x63))));
 }

@@ -9,11 +9,11 @@ use alloc::{
 use thiserror::Error;
 
 /// Maximum addresses in one recipient list; more are an error. Most mail servers accept a hundred.
-pub const MAIL_ADDRESSES_MAX: usize = 1000;
+pub(crate) const MAIL_ADDRESSES_MAX: usize = 1000;
 
 /// Maximum nesting of comments in a mail address. The parser only counts levels, but legitimate
 /// addresses do not nest comments.
-pub const MAIL_COMMENTS_MAX: usize = 50;
+pub(crate) const MAIL_COMMENTS_MAX: usize = 50;
 
 /// An address and its display name.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use crate::label::regex::{REGEX_NAMES_BYTES_MAX, RegexError};
 
 /// Maximum input length of the matcher parsers in bytes; longer input is an error. Far above
 /// hand-written matchers, and low enough that one request cannot keep the node busy parsing.
-pub const MATCHERS_BYTES: usize = REGEX_NAMES_BYTES_MAX + 4096;
+pub(crate) const MATCHERS_BYTES: usize = REGEX_NAMES_BYTES_MAX + 4096;
 
 /// A matcher parse error; displays as Alertmanager's message.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

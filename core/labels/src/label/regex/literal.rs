@@ -6,14 +6,14 @@ use regex_syntax::hir::{Class, Dot, Hir, HirKind, Look, Repetition};
 
 /// Maximum number of literals that a regular expression is expanded to for direct comparison. With
 /// more it runs as a program.
-pub const REGEX_WORDS_MAX: usize = 1024;
+pub(crate) const REGEX_WORDS_MAX: usize = 1024;
 
 /// Maximum total bytes of the literals of [`REGEX_WORDS_MAX`], for the same reason.
-pub const REGEX_WORD_BYTES_MAX: usize = 64 << 10;
+pub(crate) const REGEX_WORD_BYTES_MAX: usize = 64 << 10;
 
 /// Maximum bytes of the literal prefix extracted from a regular expression. A longer prefix is
 /// truncated, which only makes an index slightly less selective.
-pub const REGEX_PREFIX_BYTES_MAX: usize = 256;
+pub(crate) const REGEX_PREFIX_BYTES_MAX: usize = 256;
 
 /// Maximum nesting depth that is analysed. Simple expressions are shallower, and the analysis is
 /// recursive.

@@ -15,13 +15,13 @@ use super::{
 
 /// Maximum bytes of a regular expression, except for lists of names. Parsing this much takes tens
 /// of milliseconds. Longer expressions are rejected.
-pub const REGEX_BYTES_MAX: usize = 256 << 10;
+pub(crate) const REGEX_BYTES_MAX: usize = 256 << 10;
 
 /// Maximum nesting depth of a regular expression, as in Go. Deeper ones are rejected.
-pub const REGEX_DEPTH_MAX: u32 = 1000;
+pub(crate) const REGEX_DEPTH_MAX: u32 = 1000;
 
 /// Maximum repeat count in a regular expression, alone or as the product of nested ones, as in Go.
-pub const REGEX_REPEAT_MAX: u32 = 1000;
+pub(crate) const REGEX_REPEAT_MAX: u32 = 1000;
 
 /// A parsed expression.
 pub(super) struct Parsed {

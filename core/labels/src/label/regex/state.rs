@@ -4,7 +4,7 @@ use super::error::RegexError;
 
 /// Budget for the character classes of one regular expression, counted in ranges: about 700 times
 /// `\pL`, 4 MB. An expression that needs more is rejected.
-pub const REGEX_CLASS_RANGES_MAX: usize = 500_000;
+pub(crate) const REGEX_CLASS_RANGES_MAX: usize = 500_000;
 
 /// The flags that `(?imsU)` sets.
 #[derive(Clone, Copy, Debug, Default)]

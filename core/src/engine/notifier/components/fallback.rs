@@ -15,7 +15,6 @@ use alloc::{
 };
 
 use self::digest::{Digest, Keys};
-pub use self::update::FALLBACK_INTERVAL;
 use crate::{
     config::{Config, Receiver},
     cow::Sorted,

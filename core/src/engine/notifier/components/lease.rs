@@ -37,22 +37,22 @@ use crate::{
 
 /// Maximum leases of peers that are stored. Further ones are ignored, which at worst causes a
 /// duplicate notification.
-pub const LEASES_MAX: usize = 100_000;
+pub(crate) const LEASES_MAX: usize = 100_000;
 
 /// Maximum peers whose leases on one delivery are stored; only the first few matter.
-pub const LEASE_HOLDERS_MAX: usize = 32;
+pub(crate) const LEASE_HOLDERS_MAX: usize = 32;
 
 /// Delay before the first member in the cluster order announces a lease on an unfinished delivery.
 /// Most deliveries finish earlier and need no announcement.
-pub const LEASE_DELAY: Duration = Duration::from_millis(100);
+pub(crate) const LEASE_DELAY: Duration = Duration::from_millis(100);
 
 /// How long every other member waits between announcing a lease and its first attempt. Long enough
 /// to learn of a delivery that the first member started before it received the lease, which takes
 /// [`LEASE_DELAY`] plus two gossip ticks of 200 ms on a slow but working network.
-pub const LEASE_PAUSE: Duration = Duration::from_secs(1);
+pub(crate) const LEASE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Maximum duration of a peer's lease, regardless of the announced one.
-pub const LEASE_DURATION_MAX: Duration = Duration::from_secs(120);
+pub(crate) const LEASE_DURATION_MAX: Duration = Duration::from_secs(120);
 
 /// When many leases are stored, each new one triggers an expiry check of this many, so that all are
 /// checked before their number has grown by a quarter.

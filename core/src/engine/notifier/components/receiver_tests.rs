@@ -29,11 +29,11 @@ use crate::{
 
 /// Maximum concurrent receiver tests, which share the slots of real notifications. A further test
 /// gets status 429.
-pub const RECEIVER_TESTS_MAX: usize = 16;
+pub(crate) const RECEIVER_TESTS_MAX: usize = 16;
 
 /// How long each notification of a receiver test is retried before it fails. A user waits for the
 /// result.
-pub const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a test waits for its polls, and for a phone that rings, which Twilio ends after a
 /// minute. A receipt that can be read and is not final by then passes with a remark.

@@ -18,7 +18,7 @@ use super::{
 
 /// Maximum nesting of the lists and maps that a template builds. Printing and dropping them
 /// recurses.
-pub const TEMPLATE_VALUE_DEPTH_MAX: u16 = 100;
+pub(crate) const TEMPLATE_VALUE_DEPTH_MAX: u16 = 100;
 
 impl<'a> Exec<'a> {
     /// Evaluates an action and prints its value.

@@ -22,7 +22,7 @@ use crate::{
 
 /// Interval between digests to a fallback receiver. Alerts that become undeliverable in between are
 /// batched into the next digest.
-pub const FALLBACK_INTERVAL: Duration = Duration::from_secs(60);
+pub(crate) const FALLBACK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The minimum time between two searches for overdue alerts.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -1,5 +1,6 @@
 use super::*;
 use crate::nflog;
+use crate::nflog::codec::{LINEAGE, number, put_numbers};
 
 #[test]
 fn an_expiring_lease_does_not_hide_a_later_one() {
@@ -103,7 +104,8 @@ fn a_lease_is_over_once_its_notification_is_logged() {
 
     // A first notification that was cut off does not count as delivered.
     let mut data = BTreeMap::new();
-    nflog::notified::set_never_notified(&mut data);
+    let lineage = nflog::notified::lineage(nflog::notified::NEVER_NOTIFIED, &[]);
+    put_numbers(&mut data, LINEAGE, lineage.into_iter().map(number));
     let mut log = nflog::Log::default();
     log.record(now, key.clone(), Arc::from([]), Arc::from([]), data, hour);
     assert!(!lease(None).is_over(&log));
