@@ -45,7 +45,7 @@ jobs:
         run: find /unused -mindepth 2 -delete
       - uses: actions/checkout@v7
         with:
-          # .ci/compat builds released commits.
+          # .ci/release builds the previous release.
           fetch-depth: 0
       # git refuses a repository that belongs to the runner's user.
       - run: chown -R root .

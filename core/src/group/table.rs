@@ -299,13 +299,6 @@ impl Groups {
         group.is_some_and(|group| group.members.binary_search(&id).is_ok())
     }
 
-    /// Adds one delivery to a flush in progress.
-    pub fn add_delivery(&mut self, id: FlushId) {
-        if let Some(flush) = self.in_progress.get_mut(&id) {
-            flush.pending += 1;
-        }
-    }
-
     /// Moves the next tick of an alert's group under a route to now, unless it is the first.
     pub fn hasten(&mut self, now: Instant, route: &Route, labels: &Labels) {
         if let Some(id) = self.find(route, labels).filter(|id| self.has_flushed(*id)) {

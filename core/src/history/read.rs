@@ -283,17 +283,6 @@ impl RecordedHistory {
         Self { keeps_begun: true, ..Self::default() }.with(files, None)
     }
 
-    /// Reads the part of the files that a query needs, omitting other alerts and later files.
-    pub fn read_about(mut files: Vec<(String, Vec<u8>)>, query: &HistoryFilter) -> Self {
-        if let Some(until) = query.until {
-            let until = until.as_micros();
-            // The first later file shows whether there is a gap before it.
-            let later = files.iter().rposition(|(_, it)| began(it).is_ok_and(|at| at <= until));
-            files.truncate(later.map_or(1, |last| last + 2));
-        }
-        Self::default().with(files, AlertFilter::new(query))
-    }
-
     fn with(mut self, files: Vec<(String, Vec<u8>)>, mut filter: Option<AlertFilter<'_>>) -> Self {
         for (name, bytes) in files {
             self.file(&name, bytes, &mut filter);

@@ -204,11 +204,6 @@ impl Log {
     }
 
     /// Returns the entries that were added or changed since an earlier state of the log.
-    pub fn news_since(&self, earlier: &Self) -> Vec<(Key, Entry)> {
-        self.changed_since(earlier).into_iter().map(|(key, it)| (key, it.encode())).collect()
-    }
-
-    /// As [`news_since`](Self::news_since), without encoding the entries.
     pub(crate) fn changed_since(&self, earlier: &Self) -> Vec<(Key, Notified)> {
         let mut before = earlier.all().peekable();
         let is_changed = |(key, entry): &(&Key, &Notified)| {

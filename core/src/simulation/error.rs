@@ -46,7 +46,7 @@ pub enum ReplayError {
     HistoryBudget(usize),
 }
 
-/// Released signatures and replies carry errors as text.
+/// Responses carry errors as text.
 impl From<ReplayError> for String {
     fn from(error: ReplayError) -> Self {
         error.to_string()

@@ -90,6 +90,6 @@ pub(crate) fn supported(response: Response) -> Result<Response, Failure> {
         return Ok(response);
     }
     Err("the server has no acknowledgements (status 404): check --alertmanager.url; Alertmanager \
-         and campana 0.2.0 or older do not support them"
+         does not support them"
         .to_owned())
 }

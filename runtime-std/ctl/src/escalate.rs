@@ -36,12 +36,12 @@ pub(crate) fn escalate(session: &Session) -> Result<(), Failure> {
         duration: None,
     };
     let response = connect(session)?.post(PATH, &to_json(&new))?;
-    if matches!(response.status, 404 | 501) {
-        return Err(format!(
-            "the server cannot escalate on request (status {}): check --alertmanager.url; \
-             Alertmanager and campana 0.3.0 or older do not support it",
-            response.status
-        ));
+    if response.status == 404 {
+        return Err(
+            "the server cannot escalate on request (status 404): check --alertmanager.url; \
+                    Alertmanager does not support it"
+                .to_owned(),
+        );
     }
     let escalated: Escalated = response.json("POST /escalations")?;
     if session.output_format() == OutputFormat::Json {

@@ -217,9 +217,8 @@ pub(crate) struct ForecastNotification {
 pub(crate) struct SilenceForecast {
     pub(crate) alerts: u64,
     pub(crate) until: ApiTime,
-    /// Whether it covers the whole silence. Servers of version 0.2 omit this field.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) complete: Option<bool>,
+    /// Whether it covers the whole silence.
+    pub(crate) complete: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) held_back_count: Option<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

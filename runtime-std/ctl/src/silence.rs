@@ -140,8 +140,7 @@ fn dry_run(session: &Session, client: &Client, body: SilenceBody) -> Result<(), 
         count => format!("{count} alerts would be silenced"),
     };
     out += &format!(" until {}.\n", ends_at.format(date_format));
-    let is_complete = forecast.complete.unwrap_or(forecast.until.0.at > ends_at.0.at);
-    let (nothing_held, nothing_after) = if is_complete {
+    let (nothing_held, nothing_after) = if forecast.complete {
         ("No notification would be suppressed.", "No notification would be sent when it expires.")
     } else {
         let until = forecast.until.format(date_format);
@@ -262,8 +261,7 @@ pub(crate) fn update(session: &Session) -> Result<(), Failure> {
     format::silences(session, updated)
 }
 
-/// Returns whether the server supports bulk import. Alertmanager and older versions of campana do
-/// not.
+/// Returns whether the server supports bulk import. Alertmanager does not.
 pub(crate) fn supports_bulk_import(client: &Client) -> bool {
     import_many(client, "[]").is_ok()
 }

@@ -85,22 +85,6 @@ impl<'a> Data<'a> {
         }
     }
 
-    /// Returns the data with at most `count` alerts, preferring firing ones and keeping their
-    /// order. The common labels and annotations do not change.
-    pub fn with_first(&self, count: usize) -> Self {
-        let firing = self.alerts.iter().filter(|entry| !entry.resolved).count();
-        let (mut firing_left, mut resolved_left) = (count, count.saturating_sub(firing));
-        let mut data = self.clone();
-        data.alerts.retain(|entry| {
-            let left = if entry.resolved { &mut resolved_left } else { &mut firing_left };
-            let is_kept = *left > 0;
-            *left = left.saturating_sub(1);
-            is_kept
-        });
-        data.truncated += (self.alerts.len() - data.alerts.len()) as u64;
-        data
-    }
-
     /// Returns `firing` or `resolved`.
     pub const fn status(&self) -> &'static str {
         status(!self.firing)

@@ -38,8 +38,6 @@ fn objection(client: &Client) -> Result<Option<&'static str>, Failure> {
     if status.version_info.branch != Build::this().tags {
         return Ok(Some("the server is not campana"));
     }
-    // Older versions lack acknowledgements, which must not surface after the first write.
-    super::acknowledgements(client)?;
     // Comparing the whole text covers every output, including those of newer versions.
     let built_in = load_config(&built_in(false), &Settings::from_flags(&[])?)
         .map_err(|error| error.to_string())?;
