@@ -60,10 +60,6 @@ const LARGE_BODIES_MAX: usize = 8;
 const DISK_THREADS_MAX: usize = 500;
 const DISK_STACK: usize = 2 << 20;
 
-#[cfg(target_env = "musl")]
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 fn main() -> ExitCode {
     start::main(true, serve)
 }

@@ -6,11 +6,11 @@ use std::{
     net::{IpAddr, SocketAddr},
 };
 
-use campana_host::pool::{Pool, SENDERS_MAX};
+use campana_host::{
+    names::{self, LOOKUP_STACK},
+    pool::{Pool, SENDERS_MAX},
+};
 use smol::channel;
-
-/// The stack size of a thread that calls the system resolver.
-const STACK: usize = 256 << 10;
 
 /// A thread pool for DNS lookups.
 pub(crate) struct Resolver(Pool);
@@ -18,7 +18,7 @@ pub(crate) struct Resolver(Pool);
 impl Resolver {
     /// Starts the first thread.
     pub(crate) fn new() -> io::Result<Self> {
-        Pool::new("names", SENDERS_MAX, STACK).map(Self)
+        Pool::new("names", SENDERS_MAX, LOOKUP_STACK).map(Self)
     }
 
     /// Returns the addresses of a host, with a port.
@@ -30,7 +30,7 @@ impl Resolver {
         let host = host.to_owned();
         self.0.run(move || {
             // The caller may have cancelled the lookup.
-            sender.try_send(campana_host::names::look_up(&host, port)).ok();
+            sender.try_send(names::look_up(&host, port)).ok();
         });
         found.recv().await.map_err(|_| io::Error::other("the DNS lookup was aborted"))?
     }
