@@ -74,7 +74,6 @@ pub const ENVIRONMENT: &[&str] = &[
     "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT",
     "OTEL_RESOURCE_ATTRIBUTES",
     "OTEL_SERVICE_NAME",
-    "TZ",
     "http_proxy",
     "https_proxy",
     "no_proxy",
