@@ -49,7 +49,6 @@ const OTHERS: &[&str] = &[
     "prometheus",
     "runtime-smol/packaging/deb",
     "runtime-smol/packaging/release",
-    "rustup",
     "sudo",
     ".ci/size",
 ];
