@@ -4,6 +4,7 @@
 //! request at a time per connection, as with HTTP/1.1.
 
 mod downgrades;
+mod failure;
 mod link;
 mod normalized;
 
@@ -39,6 +40,7 @@ use smol::{
 
 use self::{
     downgrades::Downgrades,
+    failure::{Failure, to_send_error},
     link::{Link, Tasks},
 };
 use crate::{
@@ -128,7 +130,8 @@ impl Client {
         }
     }
 
-    /// Sends the current request over a pooled or a new connection.
+    /// Sends the current request over a pooled or a new connection, and once more if the server has
+    /// certainly not processed it.
     async fn send(
         &'static self,
         redirects: &Redirects,
@@ -136,9 +139,14 @@ impl Client {
     ) -> Result<HttpResponse, SendError> {
         let plan = redirects.request().connection_plan()?;
         self.dialer.egress.check_target(&plan)?;
-        self.send_over(redirects, &plan, at)
-            .await
-            .map_err(|e| send_error::at(&plan.host, plan.port, e))
+        let mut may_repeat = true;
+        loop {
+            match self.send_over(redirects, &plan, at).await {
+                Ok(response) => return Ok(response),
+                Err(failure) if failure.is_unprocessed && may_repeat => may_repeat = false,
+                Err(failure) => return Err(send_error::at(&plan.host, plan.port, failure.error)),
+            }
+        }
     }
 
     async fn send_over(
@@ -146,7 +154,7 @@ impl Client {
         redirects: &Redirects,
         plan: &ConnectionPlan,
         at: Option<Instant>,
-    ) -> Result<HttpResponse, SendError> {
+    ) -> Result<HttpResponse, Failure> {
         let exchange = redirects.request();
         let http = &exchange.http;
         let peer = plan.peer();
@@ -170,7 +178,7 @@ impl Client {
         let (mut link, response) = begun?;
         let mut collector = BodyCollector::new(redirects, head(&response));
         let body = async { Ok(link.read(response.into_body(), &mut collector).await) };
-        match with_deadline(&mut late, body).await {
+        let result = match with_deadline(&mut late, body).await {
             Ok(Ok(())) => {
                 mem::forget(failure_guard);
                 if !link.is_over() {
@@ -180,10 +188,11 @@ impl Client {
             }
             // If the response counts all the same, HTTP/2 works well enough.
             Ok(Err(e)) => collector
-                .break_off(connection(error_text(&e)))
+                .break_off(to_send_error(&e))
                 .inspect_err(|_| self.downgrades.on_error(&key.peer, &e)),
             Err(timeout) => collector.break_off(timeout),
-        }
+        };
+        Ok(result?)
     }
 
     /// Sends a request and waits for the head of the response.
@@ -193,7 +202,7 @@ impl Client {
         plan: &ConnectionPlan,
         key: &Key,
         at: Option<Instant>,
-    ) -> Result<(Link, Response<Incoming>), SendError> {
+    ) -> Result<(Link, Response<Incoming>), Failure> {
         let mut request = request(exchange, plan)?;
         loop {
             let (mut link, kept) = match self.take(key) {
@@ -207,16 +216,19 @@ impl Client {
             if link.is_http2() {
                 set_absolute_uri(&mut request, plan)?;
             }
-            match link.send(request, at).await {
+            let mut failed = match link.send(request, at).await {
                 Ok(response) => return Ok((link, response)),
-                Err(mut e) => match e.take_message() {
-                    Some(unsent) if kept => request = unsent,
-                    _ => {
-                        self.downgrades.on_error(&key.peer, e.error());
-                        return Err(connection(error_text(e.error())));
-                    }
-                },
+                Err(failed) => failed,
+            };
+            if kept && let Some(unsent) = failed.take_message() {
+                request = unsent;
+                continue;
             }
+            self.downgrades.on_error(&key.peer, failed.error());
+            return Err(match link.is_http2() {
+                true => Failure::of_http2(&failed),
+                false => to_send_error(failed.error()).into(),
+            });
         }
     }
 
@@ -290,13 +302,13 @@ fn head(response: &Response<Incoming>) -> HttpResponse {
 }
 
 /// Awaits `work`, or fails with a timeout when the timer fires.
-async fn with_deadline<T>(
+async fn with_deadline<T, E: From<SendError>>(
     late: &mut Timer,
-    work: impl Future<Output = Result<T, SendError>>,
-) -> Result<T, SendError> {
+    work: impl Future<Output = Result<T, E>>,
+) -> Result<T, E> {
     future::or(work, async move {
         late.await;
-        Err(send_error::deadline_exceeded())
+        Err(send_error::deadline_exceeded().into())
     })
     .await
 }
@@ -325,7 +337,7 @@ async fn connect(client: &Client, plan: &ConnectionPlan, key: &Key) -> Result<Li
     } else {
         Link::http1(stream, force_read).await
     };
-    link.map_err(|e| connection(error_text(&e)))
+    link.map_err(|e| to_send_error(&e))
 }
 
 /// Performs the TLS handshake, and also returns whether the server chose HTTP/2.
@@ -365,14 +377,6 @@ async fn open_tunnel(
                 }
             }
         }
-    }
-}
-
-/// Formats an error with its cause.
-fn error_text(e: &hyper::Error) -> String {
-    match std::error::Error::source(e) {
-        Some(cause) => format!("{e}: {cause}"),
-        None => e.to_string(),
     }
 }
 

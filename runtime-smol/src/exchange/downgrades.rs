@@ -4,19 +4,14 @@
 //! library rejects the whole response. Nothing is stored: after a restart, an endpoint is found
 //! out again, at the price of one duplicate.
 
-use std::{
-    error::Error,
-    iter,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use campana_core::client::connection_plan::PoolKey;
 
+use super::failure::http2_cause;
+
 /// Maximum endpoints that are remembered; the oldest is forgotten.
 const DOWNGRADES_MAX: usize = 1024;
-
-/// The statuses with which servers refuse HTTP/1.1.
-const VERSION_REFUSALS: [u16; 5] = [400, 403, 421, 426, 505];
 
 #[derive(Default)]
 pub(super) struct Downgrades(Mutex<Vec<PoolKey>>);
@@ -28,10 +23,7 @@ impl Downgrades {
 
     /// Downgrades an endpoint if this error shows that HTTP/2 does not work with it.
     pub(super) fn on_error(&self, peer: &PoolKey, error: &hyper::Error) {
-        let mut causes = iter::successors(error.source(), |&cause| cause.source());
-        let Some(error) = causes.find_map(|cause| cause.downcast_ref::<h2::Error>()) else {
-            return;
-        };
+        let Some(error) = http2_cause(error) else { return };
         let is_unusable =
             error.is_library() || error.reason() == Some(h2::Reason::HTTP_1_1_REQUIRED);
         let mut peers = self.lock();
@@ -43,10 +35,11 @@ impl Downgrades {
         }
     }
 
-    /// Takes the status that a downgraded endpoint has returned, if any. One that may support
-    /// nothing but HTTP/2 is offered that again.
+    /// Takes the status that a downgraded endpoint has returned, if any. After a failure, it is
+    /// offered HTTP/2 again: servers refuse HTTP/1.1 with all kinds of statuses. A redirect is not
+    /// a failure, since the request that follows it needs HTTP/1.1 too.
     pub(super) fn on_http1_result(&self, peer: &PoolKey, status: Option<u16>) {
-        if status.is_none_or(|status| VERSION_REFUSALS.contains(&status)) {
+        if status.is_none_or(|status| status >= 400) {
             self.lock().retain(|known| known != peer);
         }
     }

@@ -28,8 +28,8 @@ pub(super) struct Patience(Arc<Mutex<Limits>>);
 struct Limits {
     deadline: Option<Instant>,
     response_end: ResponseEnd,
-    /// When the status was first noticed.
-    status_at: Option<Instant>,
+    /// When the complete head was first noticed.
+    head_at: Option<Instant>,
 }
 
 impl Patience {
@@ -38,12 +38,12 @@ impl Patience {
         *self.lock() = Limits { deadline, ..Limits::default() };
     }
 
-    /// Returns when the response is overdue. Its status must have arrived.
+    /// Returns when the response is overdue. Its head must have arrived.
     pub(super) fn overdue_at(&self) -> Instant {
         let mut limits = self.lock();
-        let status_at = *limits.status_at.get_or_insert_with(Instant::now);
-        let rest = limits.deadline.map(|deadline| deadline.saturating_duration_since(status_at));
-        status_at + limits.response_end.wait(rest)
+        let head_at = *limits.head_at.get_or_insert_with(Instant::now);
+        let rest = limits.deadline.map(|deadline| deadline.saturating_duration_since(head_at));
+        head_at + limits.response_end.wait(rest)
     }
 
     fn lock(&self) -> MutexGuard<'_, Limits> {
@@ -57,7 +57,7 @@ pub(super) struct Normalized {
     responses: Normalizer,
     request: Request,
     patience: Patience,
-    /// Limits the time for which a status is kept from hyper.
+    /// Limits the time for which a response is kept from hyper.
     overdue: Option<Timer>,
     /// The reader that waits for the request to be written.
     reader: Option<Waker>,
@@ -106,7 +106,7 @@ impl Normalized {
         Poll::Ready(())
     }
 
-    /// Returns whether hyper has waited too long for a status that has arrived.
+    /// Returns whether hyper has waited too long for a response that has arrived.
     fn is_overdue(&mut self, cx: &mut Context<'_>) -> bool {
         let timer = self.overdue.get_or_insert_with(|| Timer::at(self.patience.overdue_at()));
         // A timer that has fired never fires again.
@@ -148,12 +148,7 @@ impl Read for Normalized {
             if has_news {
                 return Poll::Ready(self.deliver(&mut to));
             }
-            if self.poll_receive(cx).is_pending() {
-                if !(self.responses.holds_status() && self.is_overdue(cx)) {
-                    return Poll::Pending;
-                }
-                self.responses.release_head();
-            }
+            ready!(self.poll_receive(cx));
         }
     }
 }

@@ -34,7 +34,5 @@ fuzz_target!(|input: &[u8]| {
     assert_eq!(head(&split), head(&whole));
     assert!(head(&whole).len() < 100 && head(&whole).concat().len() < 64 << 10);
     let again = normalize([&*whole]);
-    // A head that was cut off is written with chunks, also if its status forbids a body.
-    assert_eq!(head(&again).get(2..), head(&whole).get(2..));
-    assert_eq!(head(&again).first(), head(&whole).first());
+    assert_eq!(head(&again), head(&whole));
 });

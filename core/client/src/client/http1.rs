@@ -3,7 +3,8 @@
 //! Receivers bend the protocol in ways that Go tolerates and that hyper and ureq reject. A runtime
 //! therefore passes all received bytes through a [`Normalizer`], and gives its library the output:
 //! HTTP/1.1 with valid headers of a limited size, and a body whose end is explicit. The library
-//! reports a body that lacks this end as broken.
+//! reports a body that lacks this end as broken. A head is passed on only once it is complete: a
+//! handler may write its status first, and then fail at its work.
 
 mod body;
 pub(crate) mod head;
@@ -15,10 +16,12 @@ use alloc::{boxed::Box, vec::Vec};
 use core::mem;
 
 use self::{
-    body::{BodyReader, Encoding, Framing},
+    body::{BodyReader, Framing},
     head::{Head, HeadReader},
 };
 use super::response::ResponseEnd;
+
+const UNFINISHED_HEAD: &str = "the connection closed before the end of the response's headers";
 
 /// The state of the responses on one connection.
 #[derive(Debug, Default)]
@@ -55,8 +58,6 @@ struct AwaitedHead {
     reader: HeadReader,
     /// The response to `HEAD` has no body, whatever its headers say.
     is_for_head_request: bool,
-    /// Whether the output has the head already, as far as it had arrived.
-    is_released: bool,
 }
 
 impl Normalizer {
@@ -74,7 +75,6 @@ impl Normalizer {
             self.state = State::Head(Box::new(AwaitedHead {
                 reader: HeadReader::default(),
                 is_for_head_request: start.starts_with(b"HEAD "),
-                is_released: false,
             }));
         }
     }
@@ -101,8 +101,12 @@ impl Normalizer {
 
     /// Takes the orderly end of the stream, which completes a body without a length.
     pub fn on_close(&mut self) {
-        if let State::Body(body) = &mut self.state {
-            body.close(&mut self.output);
+        match &mut self.state {
+            State::Body(body) => body.close(&mut self.output),
+            State::Head(awaited) if awaited.reader.has_status_line() => {
+                return self.end(Ending::Malformed(UNFINISHED_HEAD));
+            }
+            State::Head(_) | State::Idle | State::Ended(_) => {}
         }
         self.end(Ending::Closed);
     }
@@ -112,34 +116,14 @@ impl Normalizer {
         self.end(Ending::Closed);
     }
 
-    /// Returns whether the final status of the awaited response has arrived.
-    pub fn has_status(&self) -> bool {
-        match &self.state {
-            State::Head(awaited) => awaited.reader.final_head().is_some(),
-            State::Body(_) => true,
-            State::Idle | State::Ended(_) => false,
-        }
+    /// Returns whether the head of the response is complete, and its body is not.
+    pub fn is_in_body(&self) -> bool {
+        matches!(self.state, State::Body(_))
     }
 
     /// Returns whether the current response says how it will end, which the output does not show.
     pub fn response_end(&self) -> ResponseEnd {
         self.response_end
-    }
-
-    /// Returns whether a final status has arrived that is not in the output yet.
-    pub fn holds_status(&self) -> bool {
-        matches!(&self.state, State::Head(awaited) if !awaited.is_released) && self.has_status()
-    }
-
-    /// Outputs a head whose status has arrived and whose end has not. Later headers only serve to
-    /// find the end of the body.
-    pub fn release_head(&mut self) {
-        let State::Head(awaited) = &mut self.state else { return };
-        if let Some(head) = awaited.reader.final_head()
-            && !mem::replace(&mut awaited.is_released, true)
-        {
-            head.write(Encoding::Chunks, false, &mut self.output);
-        }
     }
 
     /// Returns the bytes that the library has not taken yet.
@@ -176,15 +160,12 @@ impl Normalizer {
             unreachable!("only the reader of an awaited head returns one");
         };
         let framing = head.framing(awaited.is_for_head_request);
-        let is_reusable = head.allows_reuse() && !awaited.is_released;
-        let encoding = if awaited.is_released { Encoding::Chunks } else { framing.encoding() };
-        if !awaited.is_released {
-            head.write(encoding, is_reusable, &mut self.output);
-        }
+        let is_reusable = head.allows_reuse();
+        head.write(framing.encoding(), is_reusable, &mut self.output);
         if matches!(framing, Framing::UntilClose) && head.is_kept_open() {
             self.response_end = ResponseEnd::Open;
         }
-        self.state = State::Body(BodyReader::new(framing, encoding, is_reusable));
+        self.state = State::Body(BodyReader::new(framing, is_reusable));
         self.leave_complete_body();
     }
 
@@ -199,11 +180,6 @@ impl Normalizer {
     }
 
     fn end(&mut self, ending: Ending) {
-        if let State::Head(awaited) = &mut self.state {
-            awaited.reader.close();
-        }
-        // A status that has arrived counts, whatever follows it.
-        self.release_head();
         self.leave_complete_body();
         if self.ending().is_none() {
             self.state = State::Ended(ending);

@@ -19,8 +19,8 @@ use crate::wire::url::resolve;
 /// Maximum redirects followed for one request; one more is an error.
 pub(crate) const REDIRECTS_MAX: usize = 10;
 
-/// How long the GET that follows a 303 may take. It only looks for a login page, so the request
-/// counts as delivered after this time.
+/// How long the GET that follows a 303 on the same host may take. It only looks for a login page,
+/// so the request counts as delivered after this time.
 const SEE_OTHER_WAIT: Duration = Duration::from_secs(5);
 
 /// The header that [`Redirects`] adds to the result of a request that was accepted with 303.
@@ -48,7 +48,8 @@ const APPS_SCRIPT_HOSTS: (&str, &str) = ("script.google.com", "script.googleuser
 ///
 /// A 303 means that the server has processed the request, so sending it again would duplicate it.
 /// Whatever happens to the following GET, the result is a success, unless it shows that the server
-/// wanted a login instead.
+/// wanted a login instead. But proxies also send a 303 to lead to their portal, so another host has
+/// to confirm the delivery, with a 2xx that is not HTML.
 ///
 /// No body is sent twice to the same URL, because a handler may store it and then redirect.
 #[derive(Debug)]
@@ -56,14 +57,23 @@ pub struct Redirects {
     first: Exchange,
     current: Option<Exchange>,
     count: usize,
-    /// Whether a request other than a GET got a 303.
-    is_accepted: bool,
+    /// Set once a request other than a GET got a 303.
+    see_other: Option<SeeOther>,
     /// Whether a redirect led to a URL that is typical of login pages.
     has_login_url: bool,
     /// The URLs that have received the body and responded with a redirect.
     posted: Vec<Secret>,
     /// Why the current request may be refused where Alertmanager's is not.
     difference: Option<Difference>,
+}
+
+/// Where a 303 and the redirects after it have led.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum SeeOther {
+    /// Only to the host that sent the 303.
+    SameHost,
+    /// To another host, even if they have returned since.
+    OtherHost,
 }
 
 /// A redirect that campana follows more strictly than Alertmanager.
@@ -109,7 +119,7 @@ impl Redirects {
             first,
             current: None,
             count: 0,
-            is_accepted: false,
+            see_other: None,
             has_login_url: false,
             posted: Vec::new(),
             difference: None,
@@ -124,15 +134,18 @@ impl Redirects {
     /// Returns a shorter time limit for the next request, if it has one. `rest` is the time until
     /// the attempt's deadline, before which an accepted request has to be reported.
     pub fn time_limit(&self, rest: impl FnOnce() -> Option<Duration>) -> Option<Duration> {
-        self.is_accepted.then(|| rest().map_or(SEE_OTHER_WAIT, |it| SEE_OTHER_WAIT.min(it / 2)))
+        (self.see_other == Some(SeeOther::SameHost))
+            .then(|| rest().map_or(SEE_OTHER_WAIT, |rest| SEE_OTHER_WAIT.min(rest / 2)))
+    }
+
+    /// Returns whether a 303 has led to another host, whose response decides about the delivery.
+    pub(super) fn needs_confirmation(&self) -> bool {
+        self.see_other == Some(SeeOther::OtherHost)
     }
 
     /// Returns whether a page that has not arrived completely could still turn out to be a login.
     pub(super) fn may_become_login(&self, response: &HttpResponse) -> bool {
-        let is_page = || {
-            let media_type = response.header("content-type").unwrap_or_default();
-            media_type.to_ascii_lowercase().contains("html") || login::is_html(&response.body)
-        };
+        let is_page = || is_labelled_html(response) || login::is_html(&response.body);
         self.count > 0 && is_success(response) && is_page() && !is_login_form(response)
     }
 
@@ -157,9 +170,13 @@ impl Redirects {
             };
             return Some(self.conclude(Ok(response)));
         };
+        let leaves_host = request.leaves_host(&response);
         if !request.is_query() {
             self.posted.push(request.url.clone());
-            self.is_accepted |= response.status == 303;
+            self.see_other = (response.status == 303).then_some(SeeOther::SameHost);
+        }
+        if self.see_other.is_some() && leaves_host {
+            self.see_other = Some(SeeOther::OtherHost);
         }
         let error = match next {
             Ok(next) if !next.is_query() && self.has_posted_to(&next.url) => failure(format!(
@@ -197,11 +214,26 @@ impl Redirects {
                 if self.has_login_url && login::is_html(&response.body) {
                     return Err(login_error(self.request()));
                 }
-                return Ok(if self.is_accepted { response.with_see_other() } else { response });
+                if self.needs_confirmation() && is_web_page(&response) {
+                    return Err(failure(unconfirmed("a web page, possibly a login page")));
+                }
+                return Ok(match self.see_other {
+                    Some(_) => response.with_see_other(),
+                    None => response,
+                });
             }
             Ok(HttpResponse { status: 401 | 403, .. }) => return result,
-            _ if !self.is_accepted => return result,
+            _ if self.see_other.is_none() => return result,
             _ if self.has_login_url => return Err(login_error(self.request())),
+            // The status decides about a retry, as for any other response.
+            Ok(response) if self.needs_confirmation() => {
+                let body = unconfirmed("this status").into_bytes();
+                return Ok(HttpResponse { body, ..response });
+            }
+            Err(error) if self.needs_confirmation() => {
+                let message = format!("{}: {}", unconfirmed("no response"), error.message);
+                return Err(SendError { message, ..error });
+            }
             Ok(response) => {
                 format!("303 See Other; its target returned status {}", response.status)
             }
@@ -210,6 +242,14 @@ impl Redirects {
         Ok(HttpResponse { status: 200, headers: Vec::new(), body: body.into_bytes() }
             .with_see_other())
     }
+}
+
+/// Returns the error message for a 303 to another host that has ended with this `result`.
+fn unconfirmed(result: &str) -> String {
+    format!(
+        "status 303 led to another host and then to {result}, so the delivery is not \
+             confirmed; check the URL and the credentials, or have the receiver respond with 2xx"
+    )
 }
 
 impl HttpResponse {
@@ -265,6 +305,15 @@ impl Exchange {
         matches!(self.method, "GET" | "HEAD")
     }
 
+    /// Returns whether a redirect leads to another host, other than that of Apps Script's results.
+    fn leaves_host(&self, redirect: &HttpResponse) -> bool {
+        let location = redirect.header("location").unwrap_or_default();
+        resolve(self.url.expose(), location).is_some_and(|url| {
+            let (from, to) = (host(self.url.expose()), host(&url));
+            !from.eq_ignore_ascii_case(to) && (from, to) != APPS_SCRIPT_HOSTS
+        })
+    }
+
     /// Returns whether the URL is typical of a login page, and its last segment differs from that
     /// of the configured URL.
     fn has_login_url(&self, first: &Self) -> bool {
@@ -314,6 +363,16 @@ impl Exchange {
 
 fn is_success(response: &HttpResponse) -> bool {
     (200..300).contains(&response.status)
+}
+
+fn is_labelled_html(response: &HttpResponse) -> bool {
+    response.header("content-type").unwrap_or_default().to_ascii_lowercase().contains("html")
+}
+
+/// Returns whether a response is HTML. The label alone is not enough, since many frameworks put it
+/// on a plain `ok`.
+fn is_web_page(response: &HttpResponse) -> bool {
+    login::is_html(&response.body) || is_labelled_html(response) && login::has_tag(&response.body)
 }
 
 fn is_login_form(response: &HttpResponse) -> bool {
@@ -444,24 +503,59 @@ mod tests {
     fn see_other_is_followed_with_get_within_a_time_limit() {
         let mut redirects = Redirects::new(exchange("https://h/a"));
         assert_eq!(redirects.time_limit(|| None), None);
-        assert_eq!(redirects.advance(Ok(response(303, "https://x/1"))), None);
+        assert_eq!(redirects.advance(Ok(response(303, "https://h/1"))), None);
         let next = redirects.request();
         assert_eq!((next.method, &*next.body), ("GET", &b""[..]));
-        assert_eq!(names(next), ["User-Agent", "X-Own"]);
+        assert_eq!(names(next), ["User-Agent", "Authorization", "X-Own"]);
         assert_eq!(redirects.time_limit(|| None), Some(SEE_OTHER_WAIT));
         let rest = Duration::from_secs(2);
         assert_eq!(redirects.time_limit(|| Some(rest)), Some(rest / 2));
+        // The response of another host decides, so it has all the time of the attempt.
+        assert_eq!(redirects.advance(Ok(response(302, "https://x/1"))), None);
+        assert_eq!(redirects.time_limit(|| None), None);
     }
 
     #[test]
-    fn only_a_login_undoes_a_see_other() {
+    fn another_host_has_to_confirm_a_see_other() {
+        let labelled = |body| {
+            let headers = [("content-type".into(), "text/html".into())].into();
+            page(200, body).map(|response| HttpResponse { headers, ..response })
+        };
+        let to = |status, location| Ok(response(status, location));
+        for way in [
+            &[to(303, "https://x/1")][..],
+            &[to(303, "/1"), to(302, "https://x/2")],
+            &[to(303, "https://x/1"), to(302, "https://h/2")],
+        ] {
+            let after = |last| chain(&[way, &[last]].concat());
+            for last in [page(204, ""), page(200, r#"{"a":"<html>"}"#), labelled("ok")] {
+                assert!(after(last).expect("confirmed").is_see_other());
+            }
+            let down = Err(failure("connection refused".into()));
+            for last in [page(200, "<!doctype html>"), labelled("<p>Wait</p>"), down] {
+                let error = after(last).expect_err("not confirmed");
+                assert!(error.message.contains("is not confirmed"), "{error}");
+            }
+            for status in [404, 503] {
+                assert_eq!(after(page(status, "")).expect("a response").status, status);
+            }
+        }
+        assert!(chain(&[to(303, "app://x")]).is_err());
+
+        let mut script = Redirects::new(exchange("https://script.google.com/macros/s/x/exec"));
+        assert_eq!(script.advance(to(303, "https://script.googleusercontent.com/echo")), None);
+        assert!(script.advance(page(200, "<html>")).expect("the end").is_ok());
+    }
+
+    #[test]
+    fn only_a_login_undoes_a_see_other_on_the_same_host() {
         let see = |location| Ok(response(303, location));
         let down = || Err(failure("connection refused".into()));
-        for last in [page(200, "done"), page(404, ""), page(503, ""), down(), see("app://x")] {
+        for last in [page(200, "done"), page(404, ""), page(503, ""), down(), see("app://h")] {
             let result = chain(&[see("/1"), last]).expect("accepted");
             assert!(result.status == 200 && result.is_see_other());
         }
-        assert!(chain(&[see("app://x")]).expect("accepted").is_see_other());
+        assert!(chain(&[see("app://h")]).expect("accepted").is_see_other());
         for status in [401, 403] {
             assert_eq!(chain(&[see("/1"), page(status, "")]), page(status, ""));
         }

@@ -1,4 +1,4 @@
-//! The rule for a response whose status has arrived: how long its body is awaited, and what the
+//! The rule for a response whose head is complete: how long its body is awaited, and what the
 //! response counts as if the body does not end properly. It holds for every HTTP version.
 
 use alloc::format;
@@ -31,7 +31,7 @@ pub enum ResponseEnd {
 }
 
 impl ResponseEnd {
-    /// Returns how long after its status the response is overdue. `rest` is the time until the
+    /// Returns how long after its head the response is overdue. `rest` is the time until the
     /// attempt's deadline.
     ///
     /// Some handlers send their status first, and abandon their work if the client disconnects. On
@@ -91,9 +91,11 @@ impl<'a> BodyCollector<'a> {
     /// Returns the result for a body that broke off.
     ///
     /// # Errors
-    /// As [`Exchange::broken_off`], and if time ran out for a page that may be a login.
+    /// As [`Exchange::broken_off`], and for a page that may be a login, if time ran out or the
+    /// delivery depends on that page.
     pub fn break_off(self, error: SendError) -> Result<HttpResponse, SendError> {
-        if error.kind == SendErrorKind::Timeout && self.redirects.may_become_login(&self.response) {
+        let must_end = error.kind == SendErrorKind::Timeout || self.redirects.needs_confirmation();
+        if must_end && self.redirects.may_become_login(&self.response) {
             return Err(unreadable(&error));
         }
         self.redirects.request().broken_off(self.response, error)

@@ -44,8 +44,8 @@ enum RequestPart {
 /// The wait for the end of a response.
 #[derive(Clone, Copy)]
 enum Wait {
-    BeforeStatus,
-    /// The status arrived at this time, with `rest` left until the deadline.
+    BeforeBody,
+    /// The head was complete at this time, with `rest` left until the deadline.
     Since {
         at: Instant,
         rest: Option<Duration>,
@@ -59,7 +59,7 @@ impl Normalized {
             stream,
             responses: Normalizer::default(),
             request: RequestPart::Line,
-            wait: Wait::BeforeStatus,
+            wait: Wait::BeforeBody,
             error: None,
             has_progressed: false,
         }
@@ -99,7 +99,7 @@ impl Transport for Normalized {
         if self.responses.is_idle() {
             self.responses.on_request(output);
             self.request = RequestPart::Line;
-            self.wait = Wait::BeforeStatus;
+            self.wait = Wait::BeforeBody;
         }
         self.request = capitalize(self.request, output);
         self.stream.transmit_output(amount, timeout)
@@ -122,22 +122,18 @@ impl Transport for Normalized {
             let timeout =
                 rest.map_or(timeout, |rest| NextTimeout { after: rest.into(), ..timeout });
             match self.wait {
-                Wait::BeforeStatus if self.responses.has_status() => {
+                Wait::BeforeBody if self.responses.is_in_body() => {
                     self.wait = Wait::Since { at: now, rest };
                 }
-                Wait::BeforeStatus | Wait::Overdue => self.receive(timeout, None),
+                Wait::BeforeBody | Wait::Overdue => self.receive(timeout, None),
                 Wait::Since { at, rest } => {
                     let overdue_at = at + self.responses.response_end().wait(rest);
                     if now < overdue_at {
                         self.receive(timeout, Some(overdue_at - now));
                         continue;
                     }
-                    // If ureq still lacks the head, it gets that first, and this error next.
-                    self.responses.release_head();
-                    if self.responses.output().len() == known {
-                        self.wait = Wait::Overdue;
-                        return Err(Error::Io(OVERDUE.into()));
-                    }
+                    self.wait = Wait::Overdue;
+                    return Err(Error::Io(OVERDUE.into()));
                 }
             }
         }

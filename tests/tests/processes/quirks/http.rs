@@ -1,5 +1,6 @@
 //! HTTP receivers and proxies with one quirk each.
 
+mod http2;
 mod receiver;
 
 use std::{
@@ -151,8 +152,6 @@ fn response_rows() -> Vec<Row> {
             rows.push(Row { is_slack: true, ..row(name, script) });
         }
         let only_status = [
-            ("head-cut-off", vec![send(STATUS), Close]),
-            ("head-stalls", vec![send(STATUS), Stall]),
             ("invalid-length", vec![send(format!("{STATUS}Content-Length: -1\r\n\r\n")), Close]),
             ("endless", [vec![send(format!("{STATUS}\r\n"))], trickle()].concat()),
             ("late-204-body", vec![send("HTTP/1.1 204\r\nContent-Length: 2\r\n\r\n"), Stall]),
@@ -160,6 +159,13 @@ fn response_rows() -> Vec<Row> {
         for (name, script) in unfinished("o").into_iter().chain(only_status) {
             rows.push(row(name, script));
         }
+    }
+    for (name, script, error) in [
+        ("head-cut-off", vec![send(STATUS), Close], "before the end of the response's headers"),
+        ("head-stalls", vec![send(STATUS), Stall], "deadline exceeded"),
+        ("two-statuses", vec![send(STATUS), send("HTTP/1.1 500 No\r\n\r\n")], "second status line"),
+    ] {
+        rows.push(Row { error: Some(error), ..Row::new(name, Transport::Plain, script) });
     }
     let is_prompt = |script: &[Step]| !matches!(script.last(), Some(Stall));
     for (name, script) in unfinished("o").into_iter().filter(|(_, script)| is_prompt(script)) {

@@ -72,13 +72,14 @@ enum Position {
 }
 
 impl BodyReader {
-    pub(super) fn new(framing: Framing, encoding: Encoding, is_reusable: bool) -> Self {
+    pub(super) fn new(framing: Framing, is_reusable: bool) -> Self {
         let position = match framing {
             Framing::Length(0) => Position::Complete,
             Framing::Length(length) => Position::Counted(length),
             Framing::Chunks { may_be_plain } => Position::FirstChunkSize { may_be_plain },
             Framing::UntilClose => Position::UntilClose { is_expected: true },
         };
+        let encoding = framing.encoding();
         Self { position, encoding, line: Line::default(), framing_bytes: 0, is_reusable }
     }
 

@@ -1,7 +1,6 @@
 //! Reads the status and the headers of an HTTP/1 response leniently, and writes them strictly.
 
 use alloc::{format, string::String, vec::Vec};
-use core::mem;
 
 use super::{
     body::{Encoding, Framing},
@@ -24,6 +23,7 @@ const OTHER_QUOTA: Quota = Quota { lines: 64, bytes: 16 << 10 };
 
 const VERSION_PREFIX: &[u8] = b"HTTP/";
 const NO_STATUS_LINE: &str = "malformed HTTP response";
+const SECOND_STATUS_LINE: &str = "the headers of the response contain a second status line";
 const TOO_LONG: &str = "the headers of the response exceed 10 MiB";
 
 /// Reads the head of the final response, and skips interim ones.
@@ -76,7 +76,7 @@ impl HeadReader {
     /// Takes input up to the end of the final head, and then returns that head.
     ///
     /// # Errors
-    /// The input is not an HTTP response, or its head is too long.
+    /// The input is not an HTTP response, or its head is too long or has two status lines.
     pub(crate) fn read(&mut self, input: &mut &[u8]) -> Result<Option<Head>, &'static str> {
         while !input.is_empty() {
             let available = input.len();
@@ -96,18 +96,9 @@ impl HeadReader {
         Ok(None)
     }
 
-    /// Returns the head as far as it has arrived, if its status is final.
-    pub(super) fn final_head(&self) -> Option<&Head> {
-        self.head.as_ref().filter(|head| !head.is_interim())
-    }
-
-    /// Takes the end of the input, which also ends a status line. A header that was cut off is
-    /// skipped, because its value may be incomplete.
-    pub(super) fn close(&mut self) {
-        match &mut self.head {
-            None => self.head = Head::parse(self.line.text()),
-            Some(head) => head.add(&mem::take(&mut self.field)),
-        }
+    /// Returns whether a head has begun with its status line, and has not ended.
+    pub(super) fn has_status_line(&self) -> bool {
+        self.head.is_some()
     }
 
     fn take_line(&mut self) -> Result<Option<Head>, &'static str> {
@@ -118,6 +109,8 @@ impl HeadReader {
             // The previous response had a line end that its length did not cover.
             (None, None) => self.is_irregular = true,
             (None, Some(_)) => self.head = Some(Head::parse(text).ok_or(NO_STATUS_LINE)?),
+            // The handler has failed after its first status line, and begins an error page.
+            (Some(_), Some(_)) if Head::parse(text).is_some() => return Err(SECOND_STATUS_LINE),
             // A folded header.
             (Some(_), Some(b' ' | b'\t')) => {
                 self.is_irregular = true;

@@ -147,11 +147,8 @@ fn a_control_character_in_a_value_counts_as_a_space() {
 }
 
 #[test]
-fn a_status_is_passed_on_whatever_follows_it() {
+fn a_complete_head_is_passed_on_whatever_follows_it() {
     for (input, body) in [
-        (String::from("HTTP/1.1 200"), ""),
-        (format!("{OK}Server: sh"), ""),
-        (format!("{OK}{}", "A: b\r\n".repeat(RESPONSE_HEAD_BYTES_MAX / 6 + 1)), ""),
         (format!("{OK}Content-Length: 9\r\n\r\nok"), "ok"),
         (format!("{OK}{CHUNKED}2\r\nok\r\n"), "ok"),
         (format!("{OK}{CHUNKED}2\r\nokay\r\n0\r\n\r\n"), "ok"),
@@ -184,16 +181,21 @@ fn a_failure_does_not_complete_a_body() {
 }
 
 #[test]
-fn a_released_head_still_gets_its_body() {
-    let mut normalizer = awaiting();
-    normalizer.release_head();
-    normalizer.on_input(OK.as_bytes());
-    assert!(normalizer.holds_status() && normalizer.output().is_empty());
-    normalizer.release_head();
-    assert_eq!(parse(normalizer.output()).map(|response| response.status), Some(200));
-    normalizer.on_input(LENGTH.as_bytes());
-    assert_eq!(parse(normalizer.output()), complete(200, &[], "ok"));
-    assert_eq!(normalizer.ending(), Some(Ending::Closed));
+fn an_incomplete_head_is_an_error() {
+    for (input, error) in [
+        (String::from(OK), "before the end of the response's headers"),
+        (format!("{OK}Content-Length: 0\r\n"), "before the end of the response's headers"),
+        (format!("{OK}Server: sh"), "before the end of the response's headers"),
+        (format!("{OK}Date: x\r\nHTTP/1.0 500 Failed: no gateway\r\n{LENGTH}"), "second status"),
+        (format!("{OK}{OK}{LENGTH}"), "second status"),
+        (format!("{OK}{}", "A: b\r\n".repeat(RESPONSE_HEAD_BYTES_MAX / 6 + 1)), "exceed 10 MiB"),
+    ] {
+        let mut normalizer = awaiting();
+        normalizer.on_input(input.as_bytes());
+        normalizer.on_close();
+        let Some(Ending::Malformed(why)) = normalizer.ending() else { panic!("{input:.200}") };
+        assert!(why.contains(error) && normalizer.output().is_empty(), "{input:.200}: {why}");
+    }
 }
 
 #[test]
@@ -283,7 +285,8 @@ proptest! {
         let input = format!("{first}{}", fragments.concat());
         let outcome = play(split(input.as_bytes(), &sizes));
         prop_assert_eq!(&outcome, &whole(&input));
-        prop_assert!(first.is_empty() || outcome.response.is_some());
+        let has_empty_line = input.replace('\r', "").contains("\n\n");
+        prop_assert!(has_empty_line || outcome.response.is_none());
     }
 
     #[test]

@@ -44,6 +44,11 @@ pub(super) fn is_html(body: &[u8]) -> bool {
     markup(body).is_some_and(has_tag)
 }
 
+/// Returns whether a body has any tag.
+pub(super) fn has_tag(body: &[u8]) -> bool {
+    markup(body).is_some_and(|page| page.split_once('<').is_some_and(|(_, tag)| tag.contains('>')))
+}
+
 /// Returns whether a page has a password field, a SAML request, or a title or form that asks the
 /// reader to log in.
 pub(super) fn has_login_form(body: &[u8]) -> bool {

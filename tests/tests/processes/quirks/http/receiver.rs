@@ -35,6 +35,31 @@ pub(super) enum Transport {
     Tunnel(Vec<Step>),
     /// TLS with HTTP/2, whose responses have this header, or with HTTP/1.1 and the script.
     Http2(&'static str, String),
+    /// HTTP/2, which ends this many requests in this way before it responds to any.
+    Http2Ending(StreamEnd, usize),
+}
+
+/// An end of an HTTP/2 request without a response.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum StreamEnd {
+    RefusedStream,
+    /// A GOAWAY that excludes the request.
+    GoAwayBefore,
+    /// A GOAWAY that includes the request, after which the connection closes.
+    GoAwayAfter,
+    InternalError,
+}
+
+impl StreamEnd {
+    fn frame(self, stream: u32) -> Vec<u8> {
+        let go_away = |last: u32| frame(GOAWAY, 0, 0, &[last.to_be_bytes(), [0; 4]].concat());
+        match self {
+            Self::RefusedStream => frame(RST_STREAM, 0, stream, &7_u32.to_be_bytes()),
+            Self::InternalError => frame(RST_STREAM, 0, stream, &2_u32.to_be_bytes()),
+            Self::GoAwayBefore => go_away(0),
+            Self::GoAwayAfter => go_away(stream),
+        }
+    }
 }
 
 /// A request as it arrived. The head of an HTTP/2 request is not decoded.
@@ -91,7 +116,9 @@ impl Receiver {
                 read_head(&mut BufReader::new(&mut socket))?;
                 play(script, &mut socket.try_clone()?, socket)?;
             }
-            Transport::Http2(..) => settings.alpn_protocols = vec!["h2".into(), "http/1.1".into()],
+            Transport::Http2(..) | Transport::Http2Ending(..) => {
+                settings.alpn_protocols = vec!["h2".into(), "http/1.1".into()]
+            }
         }
         let mut session = ServerConnection::new(Arc::new(settings)).map_err(io::Error::other)?;
         session.complete_io(&mut socket)?;
@@ -99,6 +126,7 @@ impl Receiver {
         let stream = StreamOwned::new(session, socket);
         match &self.transport {
             Transport::Http2(name, value) if is_http2 => self.serve_http2(stream, name, value),
+            Transport::Http2Ending(..) => self.serve_http2(stream, "server", "mock"),
             _ => self.serve_http1(stream, socket),
         }
     }
@@ -147,6 +175,15 @@ impl Receiver {
             body.extend(payload);
             if flags & END_STREAM != 0 {
                 self.record(String::new(), &std::mem::take(&mut body));
+                if let Transport::Http2Ending(end, count) = self.transport
+                    && self.requests().len() <= count
+                {
+                    stream.write_all(&end.frame(u32::from_be_bytes(id)))?;
+                    if matches!(end, StreamEnd::GoAwayAfter) {
+                        return Ok(());
+                    }
+                    continue;
+                }
                 let block = [vec![STATUS_200, 0], literal(name), literal(value)].concat();
                 stream.write_all(&response_frames(u32::from_be_bytes(id), &block))?;
             }
@@ -189,7 +226,9 @@ fn play(script: &[Step], stream: &mut (impl Read + Write), socket: &TcpStream) -
 // The types and flags of HTTP/2 frames.
 const DATA: u8 = 0;
 const HEADERS: u8 = 1;
+const RST_STREAM: u8 = 3;
 const SETTINGS: u8 = 4;
+const GOAWAY: u8 = 7;
 const CONTINUATION: u8 = 9;
 const END_STREAM: u8 = 1;
 const ACK: u8 = 1;
