@@ -8,6 +8,8 @@
 mod accounts;
 mod backoff;
 mod effect;
+mod memories;
+mod places;
 mod plan;
 mod polls;
 pub(crate) mod queue;
@@ -28,7 +30,9 @@ use core::time::Duration;
 pub use self::queue::INTEGRATION_SENDS_MAX;
 use self::{
     accounts::Accounts,
-    queue::{IntegrationKey, Queues, integration_key},
+    memories::Memories,
+    places::Places,
+    queue::{Queues, integration_key},
     state::{Decided, Delivery, State},
 };
 pub(crate) use self::{
@@ -45,13 +49,13 @@ pub use self::{
 use crate::{
     client::{
         Cause, Environment, HttpResponse, Outcome, SendError, SendErrorKind, SessionInput,
-        outcome::retry, redactor::Redactor, secret_cache::SecretCache,
+        outcome::retry, redactor::Redactor,
     },
     id::{Counter, DeliveryId, ReadId, Requester, SendId, WorkId, WorkOwner},
     map::Map,
     nflog,
     notify::{
-        Attempt, Integration, Job, News, Notification, Step,
+        Attempt, Integration, Job, News, Notification, Step, host_of,
         service::{DEFERRED, SavedState},
     },
     rng::Rng,
@@ -74,6 +78,7 @@ pub struct Deliveries {
     by_read: Map<ReadId, DeliveryId>,
     by_send: Map<SendId, DeliveryId>,
     queues: Queues,
+    places: Places,
     /// Deliveries that kept their slot through a second decision and can start.
     ready: Vec<DeliveryId>,
     /// Decisions from an earlier generation are asked for again before an attempt.
@@ -89,8 +94,7 @@ pub struct Deliveries {
     expanded: Redactor,
     hostname: Arc<str>,
     templates: template::Set,
-    /// The state that integrations cache between attempts.
-    memories: BTreeMap<IntegrationKey, Arc<SecretCache>>,
+    memories: Memories,
     accounts: Accounts,
 }
 
@@ -105,6 +109,7 @@ impl Deliveries {
             by_read: Map::new(),
             by_send: Map::new(),
             queues: Queues::default(),
+            places: Places::default(),
             ready: Vec::new(),
             generation: 0,
             effects: VecDeque::new(),
@@ -116,7 +121,7 @@ impl Deliveries {
             expanded: Redactor::default(),
             hostname,
             templates: template::Set::new(),
-            memories: BTreeMap::new(),
+            memories: Memories::default(),
             accounts: Accounts::default(),
         }
     }
@@ -124,6 +129,11 @@ impl Deliveries {
     /// Sets the environment variables that integrations read.
     pub fn set_environment(&mut self, environment: Environment) {
         self.environment = Arc::new(environment);
+    }
+
+    /// Sets the process's limit on open files, which limits the attempts in flight.
+    pub(crate) fn set_file_limit(&mut self, files_max: usize) {
+        self.queues.set_file_limit(files_max);
     }
 
     /// Keeps values from the environment out of the errors and warnings of later attempts.
@@ -136,7 +146,7 @@ impl Deliveries {
     pub fn configure(&mut self, templates: template::Set, same_integrations: bool) {
         self.templates = templates;
         if !same_integrations {
-            self.memories.clear();
+            self.memories = Memories::default();
         }
     }
 
@@ -328,6 +338,9 @@ impl Deliveries {
                 // Retries take turns; first attempts are served by age.
                 let since = if delivery.is_retry { now } else { delivery.plan.since };
                 delivery.slot = Some(since);
+                if Places::apply_to(&delivery.plan) {
+                    return self.places.enqueue(id, &delivery.plan, delivery.is_retry, since);
+                }
                 self.queues.enqueue(
                     (integration_key(&delivery.plan), delivery.is_retry),
                     since,
@@ -373,8 +386,7 @@ impl Deliveries {
                 let SavedState { store, memory } = done.attempt.kept().clone();
                 delivery.store = store.or(delivery.store.take());
                 if let Some(memory) = memory {
-                    self.memories
-                        .insert(integration_key(&delivery.plan), Arc::new(memory.without_shared()));
+                    self.memories.store(done.attempt.now(), &delivery.plan, memory);
                 }
                 self.on_outcome(now, id, outcome);
             }
@@ -477,6 +489,7 @@ impl Deliveries {
     /// Like [`on_timeout`](Self::on_timeout), for at most `count` deliveries. Returns whether more
     /// are due.
     pub(crate) fn time_out_some(&mut self, now: Instant, count: usize) -> bool {
+        self.places.on_timeout(now);
         for _ in 0..count {
             let Some((_, id)) = self.timers.pop_due(now) else { break };
             let Some(delivery) = self.table.get_mut(&id) else { continue };
@@ -502,7 +515,7 @@ impl Deliveries {
     /// Ends every delivery without a result, such as at a shutdown. Poll afterwards.
     pub fn cancel_all(&mut self, now: Instant) {
         // No queued delivery may take over a freed slot.
-        self.queues = Queues::default();
+        (self.queues, self.places) = Default::default();
         let open: Vec<DeliveryId> = self.table.keys().copied().collect();
         for id in open {
             self.cancel(now, id);
@@ -547,7 +560,16 @@ impl Deliveries {
     /// whether there is more to poll.
     pub fn seat(&mut self, now: Instant, ids: &mut Ids) -> bool {
         self.unpark(now, ids);
-        for id in core::mem::take(&mut self.ready).into_iter().chain(self.queues.assign_slots()) {
+        for id in self.places.assign(now) {
+            let delivery = &self.table[&id];
+            let since = delivery.slot.expect("a delivery that waits for a place is queued");
+            self.queues.enqueue((integration_key(&delivery.plan), delivery.is_retry), since, id);
+        }
+        let assigned = self.queues.assign_slots(&|id| {
+            let plan = &self.table[&id].plan;
+            host_of(&plan.integration, &plan.notification, &self.templates, plan.basis.wall)
+        });
+        for id in core::mem::take(&mut self.ready).into_iter().chain(assigned) {
             self.start_attempt(now, ids, id);
         }
         !self.effects.is_empty()
@@ -573,7 +595,7 @@ impl Deliveries {
 
     /// Returns when [`on_timeout`](Self::on_timeout) must be called next.
     pub fn deadline(&self) -> Option<Deadline> {
-        let at = self.timers.next_at()?;
+        let at = earliest(self.timers.next_at(), self.places.next_at())?;
         Some(Deadline { at, reason: Reason::Delivery })
     }
 
@@ -771,8 +793,9 @@ impl Deliveries {
         Some(delivery)
     }
 
-    /// Releases the delivery's slot, or its position in the queue.
+    /// Releases the delivery's slot and place, or its position in the queue.
     fn leave_queue(&mut self, id: DeliveryId) {
+        self.places.leave(id);
         if let Some(delivery) = self.table.get_mut(&id)
             && let Some(since) = delivery.slot.take()
         {

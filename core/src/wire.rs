@@ -3,7 +3,7 @@
 pub mod mesh;
 
 pub use campana_base::wire::{json, protobuf, text};
-pub use campana_client::wire::{http2, punycode};
+pub use campana_client::wire::http2;
 #[cfg(test)]
 pub(crate) use campana_gossip::wire::vectors;
 pub use campana_gossip::wire::{gossip, memberlist, msgpack};

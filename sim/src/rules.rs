@@ -12,6 +12,11 @@ pub const LEASE_PAUSE: f64 = 1.0;
 /// The concurrent requests per integration.
 pub const SLOTS: usize = 64;
 
+/// The concurrent requests of one member to Pushover, and for how long one that hangs counts.
+pub const PUSHOVER_PLACES: usize = 2;
+/// See [`PUSHOVER_PLACES`].
+pub const PUSHOVER_PLACE_TIME: f64 = 10.0;
+
 /// Rule 1: how long a resolved alert stays pending after Alertmanager would have given up.
 pub const PENDING_GRACE: f64 = 900.0;
 

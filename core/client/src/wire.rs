@@ -1,6 +1,5 @@
 //! The encodings that only outbound connections need.
 
 pub mod http2;
-pub mod punycode;
 
 pub(crate) use campana_base::wire::{text, url};

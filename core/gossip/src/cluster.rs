@@ -109,7 +109,7 @@ use self::{
     transfer::Transfers,
 };
 pub use self::{
-    advertise::{Advertised, advertised, local_addresses, own_addresses},
+    advertise::{Advertised, OwnAddresses, advertised, local_addresses},
     clock::ClockOffset,
     dial::MissingPeer,
     inbound::{Read, Unread},

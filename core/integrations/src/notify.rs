@@ -124,6 +124,7 @@ use registry;
 
 pub use self::{
     attempt::{Attempt, Step},
+    destination::host_of,
     global::Global,
     integration::{Integration, Kind},
     job::{Job, Notification, NotificationAlert},

@@ -5,6 +5,7 @@ use core::time::Duration;
 
 use crate::{
     id::FlushId,
+    label::Severity,
     nflog,
     notify::{Integration, Notification},
     time::{Instant, Timestamp},
@@ -40,6 +41,12 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Returns the highest severity among the firing alerts.
+    pub(crate) fn severity(&self) -> Severity {
+        let firing = self.notification.alerts.iter().filter(|copy| !copy.resolved);
+        firing.map(|copy| Severity::of(&copy.alert.labels)).min().unwrap_or(Severity::Info)
+    }
+
     /// Returns the time within which a member that has an alert repeats it, with one to spare.
     pub(crate) fn repeated_within(&self) -> Duration {
         self.repeat_interval.saturating_add(self.deadline.since(self.due)).saturating_mul(2)

@@ -5,6 +5,7 @@ use alloc::{boxed::Box, collections::BTreeMap};
 use super::{
     Deliveries, Ids, Plan, Progress, Role,
     effect::{Polled, SentMessage},
+    places::Places,
     state::{Decided, Delivery},
 };
 use crate::{
@@ -16,9 +17,17 @@ use crate::{
 };
 
 impl Deliveries {
+    /// Returns whether a poll of Pushover can start without being one request too many.
+    pub(crate) fn has_spare_place(&self) -> bool {
+        self.places.has_spare()
+    }
+
     /// Starts a poll, which ends with [`Progress::Polled`].
     pub(crate) fn open_poll(&mut self, ids: &mut Ids, plan: Plan, poll: Poll) -> DeliveryId {
         let (id, now) = (DeliveryId(self.next_id.next()), plan.due);
+        if Places::apply_to(&plan) {
+            self.places.occupy(now, id);
+        }
         let mut delivery = Box::new(Delivery::new(now, plan, Role::Poll));
         delivery.decision = Some(Decided { reason: Reason::Unknown, stored: BTreeMap::new() });
         (delivery.generation, delivery.poll) = (self.generation, Some(Box::new(poll)));

@@ -548,3 +548,67 @@ fn integrations_that_hang_leave_room_for_others() {
         assert_eq!(bench.sends.len(), before + 1, "each integration has a slot");
     }
 }
+
+/// Returns the plan of a receiver with a webhook at this URL.
+fn webhook_plan(receiver: &str, url: &str) -> Plan {
+    let url = TemplateUrl(Secret::new(url));
+    let kind = Kind::Webhook(WebhookConfig { url, ..webhook() }.into());
+    let content = notification(receiver, vec![firing("a")]);
+    Plan { notification: Arc::new(content), ..plan_of(Vec::new(), kind) }
+}
+
+#[test]
+fn the_limit_on_open_files_leaves_other_hosts_a_slot() {
+    let mut bench = Bench::new(1);
+    bench.all.set_file_limit(30);
+    // The older a delivery is, the later its receiver's name comes.
+    let ids = Vec::from_iter((0..40).rev().map(|team| {
+        bench.open(webhook_plan(&format!("t{team:02}"), &format!("http://gateway/{team}")))
+    }));
+    assert_eq!(bench.sends.len(), 10 + 1, "the ordinary slots, and the gateway's in the reserve");
+    bench.respond(bench.sends[0].0, status(200));
+    assert_eq!(bench.all.delivery_of(bench.sends[11].0), Some(ids[11]));
+    for other in 0..20 {
+        let before = bench.sends.len();
+        bench.open(webhook_plan(&format!("o{other}"), &format!("http://gateway:{other}1/")));
+        assert_eq!(bench.sends.len() - before, usize::from(other < 9), "the reserve has ten slots");
+    }
+    while let Some((send, _)) = bench.sends.pop() {
+        bench.respond(send, status(200));
+    }
+    assert_eq!(bench.ends.len(), 60);
+}
+
+#[test]
+fn concurrent_attempts_keep_each_others_jira_issues() {
+    use crate::{notify::jira::JiraConfig, schema::Url};
+
+    let api_url = Url::new("https://example.atlassian.net/rest/api/2");
+    let kind = Kind::Jira(JiraConfig { api_url, project: "P".into(), ..Default::default() }.into());
+    let plan_for = |group: usize| {
+        let mut plan = plan_of(vec![firing("a")], kind.clone());
+        Arc::make_mut(&mut plan.notification).group_key = format!("g{group}").into();
+        plan
+    };
+    let mut bench = Bench::new(1);
+    for group in 0..5 {
+        bench.open(plan_for(group));
+    }
+    for is_search in [true, false] {
+        for (group, (send, _)) in core::mem::take(&mut bench.sends).into_iter().enumerate() {
+            let body = match is_search {
+                true => r#"{"issues":[]}"#.into(),
+                false => format!(r#"{{"id":"{group}","key":"P-{group}"}}"#),
+            };
+            bench.respond(
+                send,
+                Ok(HttpResponse { status: 200, headers: vec![], body: body.into() }),
+            );
+        }
+    }
+    for group in 0..5 {
+        let cache = bench.all.memories.recall(&plan_for(group));
+        let issue = cache.recall("issue", Timestamp::EPOCH).map(Secret::expose);
+        assert_eq!(issue, Some(&*group.to_string()));
+    }
+}

@@ -34,6 +34,8 @@ pub struct Start {
     pub saved: Saved,
     /// The seed of all random number generators.
     pub seed: Seed,
+    /// The process's limit on open files, which limits the requests in flight.
+    pub files_max: usize,
 }
 
 impl Start {
@@ -47,6 +49,7 @@ impl Start {
             gossip: None,
             saved: Saved::default(),
             seed,
+            files_max: usize::MAX,
         }
     }
 
@@ -60,6 +63,12 @@ impl Start {
     #[must_use]
     pub fn with_saved(self, saved: Saved) -> Self {
         Self { saved, ..self }
+    }
+
+    /// Sets the limit on open files.
+    #[must_use]
+    pub fn with_file_limit(self, files_max: usize) -> Self {
+        Self { files_max, ..self }
     }
 
     /// Sets the cluster settings.
@@ -154,13 +163,11 @@ pub fn gossip_start(
     own: impl IntoIterator<Item = IpAddr>,
 ) -> Result<(cluster::Settings, Option<Event>), String> {
     let given = &settings.cluster;
-    let (private, public) = cluster::own_addresses(own);
+    let allow_public = given.allow_insecure_public_advertise_address_discovery;
     let found = cluster::advertised(
         given.advertise_address.as_deref(),
         bound,
-        private,
-        public,
-        given.allow_insecure_public_advertise_address_discovery,
+        cluster::OwnAddresses::new(own).choose(allow_public),
         &given.peers,
     )
     .map_err(|err| alloc::format!("--cluster.advertise-address: {err}"))?;

@@ -57,7 +57,8 @@ use crate::{
 impl Engine {
     /// Creates an engine. Drain [`poll`](Self::poll) before the first input.
     pub fn new(now: Now, start: Start) -> Self {
-        let Start { settings, external_url, hostname, config, gossip, saved, seed } = start;
+        let Start { settings, external_url, hostname, config, gossip, saved, seed, files_max } =
+            start;
 
         let user_agent = format!("Alertmanager/{}", metrics::Build::this().compatible);
         let rng = |stream| Rng::new(seed, stream);
@@ -66,6 +67,7 @@ impl Engine {
         let recorder = settings.features.event_recorder;
         let recorder = super::recorder::start(recorder, &hostname, &user_agent, rng(Stream::Event));
         let mut deliveries = Deliveries::new(backoff, nonces, Arc::from(user_agent), hostname);
+        deliveries.set_file_limit(files_max);
         deliveries.set_environment(settings.environment.clone());
         deliveries.redact(&config.expanded);
         deliveries.configure(config.template_set(), true);

@@ -195,6 +195,7 @@ impl Rig {
 
     fn with_options(settings: Settings, config: &str, saved: Saved, now_ms: u64) -> Self {
         let start = Start {
+            files_max: usize::MAX,
             config: Arc::new(load_config(config.as_bytes(), &settings).expect("valid")),
             settings: Arc::new(settings),
             external_url: Arc::from("http://am"),

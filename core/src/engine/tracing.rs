@@ -1,8 +1,8 @@
 //! Tracing: creates spans for flushes, notifications, their HTTP requests and incoming client
 //! requests, propagates the trace context, and exports batches of spans over OTLP (HTTP or gRPC).
 //!
-//! One batch is exported at a time, and retried if the collector is overloaded. Spans that cannot
-//! be exported are dropped, which is logged once.
+//! One batch is exported at a time, and retried if the collector is unreachable or overloaded.
+//! Spans that cannot be exported are dropped, which is logged once.
 
 mod environment;
 mod span;
@@ -25,7 +25,11 @@ use self::{
 };
 use super::{Output, effects::Effects, observation::Observation};
 use crate::{
-    client::{Environment, Exchange, HttpResponse, Secret, SendError, grpc::Call},
+    client::{
+        Environment, Exchange, HttpResponse, Secret, SendError, SendErrorKind,
+        grpc::{Call, TEMPORARY_STATUSES},
+        request::requested_wait,
+    },
     config::{Config, raw::tracing::Tracing},
     delivery::{Deliveries, Finished, Ids, Plan},
     event::Event,
@@ -50,7 +54,7 @@ pub(crate) const SPANS_PER_EXPORT_MAX: usize = 512;
 /// How long spans are batched before they are exported. As in Alertmanager's tracing library.
 pub(crate) const SPAN_WAIT: Duration = Duration::from_secs(5);
 
-/// Maximum attempts to export a batch of spans while the collector is overloaded. The backoff
+/// Maximum attempts to export a batch of spans while failures are temporary. The backoff
 /// doubles from [`SPAN_WAIT`] and totals over a minute, as in Alertmanager's tracing library.
 pub(crate) const SPAN_TRIES_MAX: u32 = 5;
 
@@ -75,7 +79,7 @@ pub(super) struct Tracer {
     environment: Arc<Environment>,
     /// The export in flight.
     export: Option<(SendId, Batch)>,
-    /// A batch that the collector was too busy for, and when it is retried.
+    /// A batch whose export has failed temporarily, and when it is retried.
     retry: Option<(Instant, Batch)>,
     /// When the queued spans are exported.
     due: Option<Instant>,
@@ -384,17 +388,19 @@ impl Tracer {
         let Some((_, batch)) = self.export.take_if(|(export, _)| *export == id) else {
             return false;
         };
+        let (is_temporary, retry_after) = match result {
+            Ok(response) => {
+                (TEMPORARY_STATUSES.contains(&response.status), requested_wait(now.wall, response))
+            }
+            Err(error) => (error.kind != SendErrorKind::Invalid, None),
+        };
+        if is_temporary && batch.tries < SPAN_TRIES_MAX && !is_shutting_down {
+            let backoff = SPAN_WAIT * (1 << (batch.tries - 1));
+            self.retry = Some((now.instant + backoff.max(retry_after.unwrap_or_default()), batch));
+        }
         let error = match result {
             Ok(response) if (200..300).contains(&response.status) => rejected(&response.body),
-            Ok(response) => {
-                // These status codes ask for a retry.
-                let is_busy = matches!(response.status, 429 | 502 | 503 | 504);
-                if is_busy && batch.tries < SPAN_TRIES_MAX && !is_shutting_down {
-                    let pause = SPAN_WAIT * (1 << (batch.tries - 1));
-                    self.retry = Some((now.instant + pause, batch));
-                }
-                Some(format!("unexpected status code {}", response.status))
-            }
+            Ok(response) => Some(format!("unexpected status code {}", response.status)),
             Err(error) => Some(error.message.clone()),
         };
         let was_failing = core::mem::replace(&mut self.is_failing, error.is_some());

@@ -35,6 +35,7 @@ fn view(alerts: &[(&[(&str, &str)], &str)], silences: Vec<Silence>) -> Arc<View>
     let settings = Settings::default();
     let config = load_config(CONFIG.as_bytes(), &settings).expect("valid");
     let start = Start {
+        files_max: usize::MAX,
         settings: Arc::new(simulation_settings(&settings)),
         config: Arc::new(with_logging_integrations(config)),
         external_url: Arc::default(),

@@ -5,8 +5,8 @@ use std::{
     net::{IpAddr, UdpSocket},
 };
 
-use campana_core::cluster::{self, local_addresses};
-use if_addrs::IfAddr;
+use campana_core::cluster::{OwnAddresses, local_addresses};
+use nix::{ifaddrs::getifaddrs, net::if_::InterfaceFlags, sys::socket::SockaddrStorage};
 
 /// The prefixes of the bridges of container engines. Most hosts have the same addresses on them.
 const CONTAINER_BRIDGES: [&str; 6] = ["docker", "cni", "podman", "virbr", "lxcbr", "lxdbr"];
@@ -15,7 +15,8 @@ const CONTAINER_BRIDGES: [&str; 6] = ["docker", "cni", "podman", "virbr", "lxcbr
 struct Link {
     interface: String,
     address: IpAddr,
-    prefix_length: u8,
+    prefix_length: u32,
+    is_up: bool,
     has_carrier: bool,
 }
 
@@ -36,13 +37,16 @@ pub(crate) fn is_on_container_bridge(address: IpAddr) -> bool {
 /// Returns the addresses to choose from. The other interfaces count only if the default routes have
 /// no address that may be advertised. Sends no packets.
 pub(crate) fn own_addresses(allows_public: bool) -> Vec<IpAddr> {
-    let mut addresses = default_sources();
+    let (mut addresses, links) = (default_sources(), links());
     if addresses.is_empty() {
-        addresses = routed_locally();
+        // The routing table keeps the address of a link that is switched off.
+        let is_off = |address: &IpAddr| {
+            links.iter().flatten().any(|link| link.address == *address && !link.is_up)
+        };
+        addresses.extend(routed_locally().into_iter().filter(|address| !is_off(address)));
     }
-    let (private, public) = cluster::own_addresses(addresses.iter().copied());
-    if private.is_none() && !(allows_public && public.is_some()) {
-        match links() {
+    if OwnAddresses::new(addresses.iter().copied()).preferred(allows_public).is_none() {
+        match links {
             Some(links) => addresses.extend(by_preference(links, &addresses)),
             None => addresses.extend(routed_locally()),
         }
@@ -69,22 +73,32 @@ fn routed_locally() -> Vec<IpAddr> {
 
 /// Lists the interfaces, unless a sandbox forbids netlink sockets.
 fn links() -> Option<Vec<Link>> {
-    let interfaces = if_addrs::get_if_addrs().ok()?.into_iter();
-    let links = interfaces.map(|interface| Link {
-        has_carrier: interface.is_oper_up(),
-        address: interface.ip(),
-        prefix_length: match interface.addr {
-            IfAddr::V4(address) => address.prefixlen,
-            IfAddr::V6(address) => address.prefixlen,
-        },
-        interface: interface.name,
+    let links = getifaddrs().ok()?.filter_map(|interface| {
+        Some(Link {
+            address: ip_of(&interface.address?)?,
+            prefix_length: match ip_of(&interface.netmask?)? {
+                IpAddr::V4(mask) => mask.to_bits().count_ones(),
+                IpAddr::V6(mask) => mask.to_bits().count_ones(),
+            },
+            is_up: interface.flags.contains(InterfaceFlags::IFF_UP),
+            has_carrier: interface.flags.contains(InterfaceFlags::IFF_RUNNING),
+            interface: interface.interface_name,
+        })
     });
     Some(links.collect())
 }
 
+/// Returns the IP address of a socket address; `None` for a hardware address.
+fn ip_of(address: &SockaddrStorage) -> Option<IpAddr> {
+    let v4 = address.as_sockaddr_in().map(|v4| v4.ip().into());
+    v4.or_else(|| address.as_sockaddr_in6().map(|v6| v6.ip().into()))
+}
+
 /// Sorts addresses as Alertmanager does: those on the interface of a default route, then IPv4, then
 /// the larger networks. Unlike there, links without a carrier and container bridges come last.
+/// Links that are switched off are left out.
 fn by_preference(mut links: Vec<Link>, default_sources: &[IpAddr]) -> Vec<IpAddr> {
+    links.retain(|link| link.is_up);
     let with_default = links.iter().filter(|link| default_sources.contains(&link.address));
     let with_default = Vec::from_iter(with_default.map(|link| link.interface.clone()));
     links.sort_by_key(|link| {
@@ -111,6 +125,8 @@ mod tests {
             ("unplugged 10.1.0.1 16, lan 10.0.0.1 24", "10.0.0.1"),
             ("docker0 172.17.0.1 16, unplugged 10.1.0.1 24", "10.1.0.1"),
             ("docker0 172.17.0.1 16, lan fd00::1 64", "fd00::1"),
+            ("off 10.1.0.1 16, docker0 172.17.0.1 16", "172.17.0.1"),
+            ("off 10.1.0.1 16, lan 2001:2::1 64", "2001:2::1"),
         ] {
             let links = format!("lo 127.0.0.1 8, wan {public} 24, {others}");
             let links = links.split(", ").map(|link| {
@@ -119,11 +135,12 @@ mod tests {
                     interface: words[0].into(),
                     address: words[1].parse().expect("an address"),
                     prefix_length: words[2].parse().expect("a number"),
+                    is_up: words[0] != "off",
                     has_carrier: words[0] != "unplugged",
                 }
             });
-            let (private, _) = cluster::own_addresses(by_preference(links.collect(), &[public]));
-            assert_eq!(private, expected.parse().ok(), "{others}");
+            let own = OwnAddresses::new(by_preference(links.collect(), &[public]));
+            assert_eq!(own.choose(false), expected.parse().ok(), "{others}");
         }
     }
 }

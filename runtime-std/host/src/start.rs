@@ -202,6 +202,7 @@ fn start(
     web.iter_mut().for_each(|it| it.has_rules = access.has_rules.clone());
     let start = Start::new(settings.clone(), config, seed)
         .with_address(external_url.text.as_str().into(), process::hostname().into())
+        .with_file_limit(files_max)
         .with_saved(saved)
         .with_gossip(gossip);
     let cores = thread::available_parallelism().map_or(1, usize::from);

@@ -11,7 +11,7 @@ use crate::{
     facts::{Bounds, Facts, NEVER, State},
     rules,
     run::LoggedError,
-    schedule::{Attempt, Layout, OutageKind, Response, Role, Span},
+    schedule::{Attempt, Layout, Medium, OutageKind, Response, Role, Span},
 };
 
 /// The way of an alert from a member to a webhook.
@@ -280,6 +280,24 @@ impl<'a> Path<'a> {
             .then_some(period.until)
     }
 
+    /// Returns the periods in which Pushover's limit on requests holds a notification.
+    fn waits_for_place(&self) -> Vec<Span> {
+        let Self { facts, webhook, member, .. } = *self;
+        let is_pushover = |webhook: usize| facts.schedule.webhooks[webhook].medium == Medium::Push;
+        let (mut held_until, mut waits) = (Vec::<f64>::new(), Vec::new());
+        for attempt in facts.run.attempts.iter().filter(|attempt| {
+            is_pushover(webhook) && is_pushover(attempt.webhook) && attempt.member == member
+        }) {
+            held_until.retain(|until| *until > attempt.at);
+            held_until.push(facts.finished(attempt).min(attempt.at + rules::PUSHOVER_PLACE_TIME));
+            if held_until.len() >= rules::PUSHOVER_PLACES {
+                let first_free = held_until.iter().copied().fold(NEVER, f64::min);
+                waits.push(Span::new(attempt.at, first_free));
+            }
+        }
+        waits
+    }
+
     /// Returns the periods in which the rules let a notification wait, by their start.
     fn waits(&self, due: f64) -> Vec<(Allowance, Span)> {
         let Self { facts, webhook, alert, member, state } = *self;
@@ -367,6 +385,7 @@ impl<'a> Path<'a> {
                 waits.push((Allowance::SlotWait, Span::new(it.at, facts.finished(it))));
             }
         }
+        waits.extend(self.waits_for_place().into_iter().map(|span| (Allowance::SlotWait, span)));
         waits.extend(
             facts.cluster.ready[member].complement().iter().map(|it| (Allowance::Restart, it)),
         );

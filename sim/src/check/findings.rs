@@ -39,7 +39,7 @@ pub enum Allowance {
     TimerPhase,
     /// An earlier notification of the group was in flight, or waiting for its turn.
     InFlight,
-    /// All slots of the integration were busy.
+    /// All slots of the integration, or both of the member's places at Pushover, were busy.
     SlotWait,
     /// An attempt for the group failed.
     Retry,

@@ -19,6 +19,7 @@ mod missed_calls;
 mod networks;
 mod owed;
 mod polls;
+mod pushover;
 mod recipients;
 mod redials;
 mod reloads;

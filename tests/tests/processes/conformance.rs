@@ -51,6 +51,13 @@ const ACCEPTED: &[Accepted] = &[
     Accepted { op: "notify", place: ".url", question: "", value: "wait=true", reason: SERVICES },
     Accepted { op: "notify", place: ".url", question: "", value: "&tags=", reason: SERVICES },
     Accepted { op: "notify", place: ".store", question: "", value: "rings", reason: SERVICES },
+    Accepted {
+        op: "notify",
+        place: ".Accept-Encoding",
+        question: "sns",
+        value: "gzip",
+        reason: GZIP,
+    },
     Accepted { op: "notify", place: ".retry", question: ":503", value: "", reason: SERVICES },
     Accepted { op: "config", place: "", question: r#"\n%YAML 1.2"#, value: "", reason: YAML },
     Accepted { op: "config", place: "", question: "\u{2028} x", value: "", reason: YAML },
@@ -76,6 +83,9 @@ const ACCEPTED: &[Accepted] = &[
 /// The reason for differences in SNS retries.
 const SNS: &str = "SNS: a non-XML response is classified by its status alone, and 429 is retried; \
      Alertmanager retries a non-XML 403 and does not retry 429";
+
+/// The reason for a missing header in SNS requests.
+const GZIP: &str = "SNS requests do not offer gzip, because responses are not decompressed";
 
 /// The reason for differences after status 429.
 const RATE_LIMIT: &str = "Every integration retries after status 429; in Alertmanager some do not";

@@ -1,6 +1,7 @@
 //! `http_config` on real sockets. Both servers and Alertmanager connect to
 //! receivers, token servers and proxies that record their requests.
 
+mod open_files;
 mod redirects;
 
 use std::{

@@ -1,7 +1,8 @@
 //! A sans-IO client for one unary gRPC call on a dedicated connection.
 //!
 //! The runtime drives it as a [`StreamProtocol`]. The server's `grpc-status` is the result of the
-//! call; the response message is discarded.
+//! call; the response message is discarded. A status that OTLP does not allow to retry is an error
+//! of the kind [`SendErrorKind::Invalid`].
 
 #[cfg(test)]
 mod tests;
@@ -14,6 +15,8 @@ use alloc::{
     vec::Vec,
 };
 use core::{mem, time::Duration};
+
+use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
 
 use super::{
     HttpResponse, Secret, SendError, SendErrorKind,
@@ -35,6 +38,13 @@ pub const GRPC_HEADERS_MAX: usize = 32 << 10;
 
 /// Read timeout of a gRPC call. The call's own deadline is shorter.
 pub const GRPC_WAIT: Duration = Duration::from_secs(120);
+
+/// The HTTP statuses after which OTLP asks for a retry, over HTTP and over gRPC.
+pub const TEMPORARY_STATUSES: [u16; 4] = [429, 502, 503, 504];
+
+/// The gRPC statuses after which OTLP asks for a retry.
+const TEMPORARY_CODES: [&str; 6] =
+    ["Canceled", "DeadlineExceeded", "Aborted", "OutOfRange", "Unavailable", "DataLoss"];
 
 /// The HTTP/2 stream ID of the call.
 const STREAM: u32 = 1;
@@ -83,6 +93,8 @@ pub struct Call {
     status: Option<u16>,
     grpc_status: Option<u32>,
     grpc_message: String,
+    /// Whether the details of the status say that the server can recover.
+    has_retry_info: bool,
     result: Option<Result<HttpResponse, SendError>>,
 }
 
@@ -118,6 +130,7 @@ impl Call {
             status: None,
             grpc_status: None,
             grpc_message: String::new(),
+            has_retry_info: false,
             result: None,
         }
     }
@@ -133,8 +146,11 @@ impl Call {
     }
 
     fn fail(&mut self, message: String) {
-        let message = shorten(message, ERROR_DETAIL_BYTES_MAX);
-        self.broken(&SendError { kind: SendErrorKind::Connection, message });
+        self.fail_as(SendErrorKind::Connection, message);
+    }
+
+    fn fail_as(&mut self, kind: SendErrorKind, message: String) {
+        self.broken(&SendError { kind, message: shorten(message, ERROR_DETAIL_BYTES_MAX) });
     }
 
     /// Queues the preface, the SETTINGS and HEADERS frames, and as much of the message as flow
@@ -338,6 +354,7 @@ impl Call {
                 b":status" if is_first => self.status = text.parse().ok(),
                 b"grpc-status" => self.grpc_status = text.parse().ok(),
                 b"grpc-message" => self.grpc_message = url::decode(value),
+                b"grpc-status-details-bin" => self.has_retry_info = has_retry_info(text),
                 _ => {}
             }
         }
@@ -370,8 +387,20 @@ impl Call {
                 format!("rpc error: code = {name} desc = {}", self.grpc_message)
             }
         };
-        self.fail(error);
+        let is_temporary = match self.grpc_status.and_then(|code| CODES.get(code as usize)) {
+            _ if status != 200 => TEMPORARY_STATUSES.contains(&status),
+            Some(&"ResourceExhausted") => self.has_retry_info,
+            name => name.is_some_and(|name| TEMPORARY_CODES.contains(name)),
+        };
+        let kind = if is_temporary { SendErrorKind::Connection } else { SendErrorKind::Invalid };
+        self.fail_as(kind, error);
     }
+}
+
+/// Returns whether the encoded details of a status have a `RetryInfo`.
+fn has_retry_info(details: &str) -> bool {
+    let details = STANDARD_NO_PAD.decode(details.trim_end_matches('=')).unwrap_or_default();
+    memchr::memmem::find(&details, b"/google.rpc.RetryInfo").is_some()
 }
 
 impl StreamProtocol for Call {

@@ -60,6 +60,11 @@ impl SecretCache {
         self.0.get(name).filter(|(_, until)| now < *until).map(|(secret, _)| secret)
     }
 
+    /// Returns whether all entries have expired.
+    pub fn is_expired(&self, now: Timestamp) -> bool {
+        self.0.values().all(|(_, until)| *until <= now)
+    }
+
     /// Returns a copy with an entry added or replaced.
     #[must_use]
     pub fn with(&self, name: &str, secret: Secret, until: Timestamp) -> Self {

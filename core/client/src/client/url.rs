@@ -1,10 +1,10 @@
 //! Parses and normalizes request URLs.
 
-use alloc::string::String;
+use alloc::{borrow::Cow, format, string::String};
 
+use crate::wire::url;
 #[doc(hidden)]
 pub use crate::wire::url::host;
-use crate::wire::{punycode, url};
 
 /// The parts of a URL that a request needs. It contains secrets, so it does not implement `Debug`.
 #[doc(hidden)]
@@ -41,7 +41,12 @@ impl Target {
             return Err("the URL has no host");
         }
         let wrong = "the URL's host contains an invalid character";
-        let host = punycode::host(host).ok_or(wrong)?;
+        let host = match host.rsplit_once(':') {
+            Some((name, port)) if !name.is_ascii() => {
+                format!("{}:{port}", ascii_name(name).ok_or(wrong)?).into()
+            }
+            _ => ascii_name(host).ok_or(wrong)?,
+        };
         if !host.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._~:[]%".contains(&b)) {
             return Err(wrong);
         }
@@ -57,6 +62,15 @@ impl Target {
     }
 }
 
+/// Returns the ASCII form of a domain name (UTS 46), such as `xn--bcher-kva.example`; `None` if it
+/// has none. An ASCII name is returned unchanged and unchecked.
+pub fn ascii_name(name: &str) -> Option<Cow<'_, str>> {
+    if name.is_ascii() {
+        return Some(name.into());
+    }
+    idna::domain_to_ascii_cow(name.as_bytes(), idna::AsciiDenyList::URL).ok()
+}
+
 /// Decodes `%xx` escapes. Invalid escapes are left unchanged.
 #[doc(hidden)]
 pub fn decode(text: &str) -> String {
@@ -66,4 +80,22 @@ pub fn decode(text: &str) -> String {
 /// Returns a URL without user and fragment, percent-encoded as needed. The error never quotes it.
 pub(super) fn usable(url: &str) -> Result<String, &'static str> {
     Target::parse(url).map(|target| target.url)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_outside_ascii_gets_its_ascii_form() {
+        for (url, expected) in [
+            ("http://Example.org/", Some("http://Example.org/")),
+            ("http://BÜCHER.example/", Some("http://xn--bcher-kva.example/")),
+            ("http://bu\u{308}cher。example/", Some("http://xn--bcher-kva.example/")),
+            ("http://example.bücher:8080/", Some("http://example.xn--bcher-kva:8080/")),
+            ("http://a＠b/", None),
+        ] {
+            assert_eq!(usable(url).ok().as_deref(), expected, "{url}");
+        }
+    }
 }

@@ -17,25 +17,61 @@ pub struct Advertised {
     pub is_unroutable: bool,
 }
 
-/// Chooses the address to advertise: `given`; else a specific bind address; else the host's private
-/// address or, with `allow_public`, its public one. If only a port is given (`:9094`), the IP
-/// address is chosen as if nothing were given.
+/// The host's first address of each class.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct OwnAddresses {
+    /// In a block of RFC 1918, 2544, 4193 or 6598.
+    private: Option<IpAddr>,
+    public: Option<IpAddr>,
+    /// In 2001::/16, which Alertmanager takes for private although most of it is public.
+    last_resort: Option<IpAddr>,
+}
+
+impl OwnAddresses {
+    /// Classifies the host's addresses, which are in order of preference.
+    pub fn new(own: impl IntoIterator<Item = IpAddr>) -> Self {
+        let mut found = Self::default();
+        for ip in own {
+            if is_private(ip) {
+                found.private.get_or_insert(ip);
+            } else if is_public(ip) {
+                found.public.get_or_insert(ip);
+            }
+            if is_last_resort(ip) {
+                found.last_resort.get_or_insert(ip);
+            }
+        }
+        found
+    }
+
+    /// Returns the private address or, with `allow_public`, the public one.
+    pub fn preferred(self, allow_public: bool) -> Option<IpAddr> {
+        self.private.or(self.public.filter(|_| allow_public))
+    }
+
+    /// Returns the address to advertise, if all addresses of the host were classified.
+    pub fn choose(self, allow_public: bool) -> Option<IpAddr> {
+        self.preferred(allow_public).or(self.last_resort)
+    }
+}
+
+/// Chooses the address to advertise: `given`; else a specific bind address; else `own`, which
+/// [`OwnAddresses::choose`] has picked. If only a port is given (`:9094`), the IP address is chosen
+/// as if nothing were given.
 ///
-/// `bind` carries the port that is actually bound. `private` and `public` are the host's addresses,
-/// if any. Without either, the unspecified address itself is advertised, as in Alertmanager.
+/// `bind` carries the port that is actually bound. Without any address, the unspecified one is
+/// advertised, as in Alertmanager.
 ///
 /// # Errors
 /// The given address is not `IP:port`.
 pub fn advertised(
     given: Option<&str>,
     bind: SocketAddr,
-    private: Option<IpAddr>,
-    public: Option<IpAddr>,
-    allow_public: bool,
+    own: Option<IpAddr>,
     peers: &[String],
 ) -> Result<Advertised, String> {
     let found = match bind.ip() {
-        ip if ip.is_unspecified() => private.or(public.filter(|_| allow_public)).unwrap_or(ip),
+        ip if ip.is_unspecified() => own.unwrap_or(ip),
         ip => ip,
     };
     let address = match given {
@@ -66,21 +102,6 @@ pub(super) fn is_elsewhere(peer: &str) -> bool {
     }
 }
 
-/// Picks the first private and the first public address from the host's addresses, which are in
-/// order of preference. Private addresses are those of RFC 1918, 4193 and 6598.
-pub fn own_addresses(own: impl IntoIterator<Item = IpAddr>) -> (Option<IpAddr>, Option<IpAddr>) {
-    let mut private = None;
-    let mut public = None;
-    for ip in own {
-        if is_private(ip) {
-            private = private.or(Some(ip));
-        } else if is_public(ip) {
-            public = public.or(Some(ip));
-        }
-    }
-    (private, public)
-}
-
 /// Parses the host's own IPv4 addresses from Linux's `/proc/net/fib_trie`.
 pub fn local_addresses(trie: &str) -> impl Iterator<Item = IpAddr> {
     let mut last = None;
@@ -97,10 +118,16 @@ fn is_private(ip: IpAddr) -> bool {
     match ip {
         IpAddr::V4(ip) => {
             let [a, b, ..] = ip.octets();
-            ip.is_private() || (a == 100 && b & 0xc0 == 64)
+            ip.is_private() || (a == 100 && b & 0xc0 == 64) || (a == 198 && b & 0xfe == 18)
         }
         IpAddr::V6(ip) => ip.is_unique_local(),
     }
+}
+
+/// Returns whether an address is in 2001::/16, and not in its block for documentation.
+fn is_last_resort(ip: IpAddr) -> bool {
+    let IpAddr::V6(ip) = ip else { return false };
+    matches!(ip.segments(), [0x2001, second, ..] if second != 0xdb8)
 }
 
 fn is_public(ip: IpAddr) -> bool {
@@ -138,21 +165,25 @@ Main:
         let read = |text: &str| text.parse::<IpAddr>().expect("an address");
         let local: alloc::vec::Vec<_> = local_addresses(TRIE).collect();
         assert_eq!(local, [read("10.0.0.7"), read("127.0.0.1")]);
-        for (own, private, public) in [
-            (&["127.0.0.1", "169.254.1.1", "fe80::1", "0.0.0.0"][..], None, None),
-            (&["8.8.8.8", "172.16.0.1", "10.0.0.1"], Some("172.16.0.1"), Some("8.8.8.8")),
-            (&["172.32.0.1", "100.64.0.1"], Some("100.64.0.1"), Some("172.32.0.1")),
-            (&["fd00::1", "2001:db8::1"], Some("fd00::1"), Some("2001:db8::1")),
+        for (own, by_default, if_public_is_allowed) in [
+            ("127.0.0.1 169.254.1.1 fe80::1 0.0.0.0", None, None),
+            ("8.8.8.8 172.16.0.1 10.0.0.1", Some("172.16.0.1"), Some("172.16.0.1")),
+            ("172.32.0.1 100.64.0.1", Some("100.64.0.1"), Some("100.64.0.1")),
+            ("198.20.0.1 198.19.0.1 172.17.0.1", Some("198.19.0.1"), Some("198.19.0.1")),
+            ("2001:db8::1", None, Some("2001:db8::1")),
+            ("2001:2::1 fd00::1", Some("fd00::1"), Some("fd00::1")),
+            ("8.8.8.8 2001:470::1", Some("2001:470::1"), Some("8.8.8.8")),
         ] {
-            let found = own_addresses(own.iter().map(|ip| read(ip)));
-            assert_eq!(found, (private.map(read), public.map(read)), "{own:?}");
+            let found = OwnAddresses::new(own.split(' ').map(read));
+            assert_eq!(found.choose(false), by_default.map(read), "{own}");
+            assert_eq!(found.choose(true), if_public_is_allowed.map(read), "{own}");
         }
     }
 
     fn find(given: Option<&str>, bind: &str, allow_public: bool) -> String {
         let bind = bind.parse().expect("an address");
         let public = Some(IpAddr::from([1, 2, 3, 4]));
-        advertised(given, bind, None, public, allow_public, &[])
+        advertised(given, bind, OwnAddresses::new(public).choose(allow_public), &[])
             .map_or_else(|err| err, |found| found.address.to_string())
     }
 
@@ -172,7 +203,7 @@ Main:
     fn unroutable_addresses_are_reported() {
         let bind = SocketAddr::from(([127, 0, 0, 1], 1));
         for (peer, warned) in [("a:1", true), ("localhost:1", false), ("127.0.0.9:1", false)] {
-            let found = advertised(None, bind, None, None, false, &[peer.to_string()]);
+            let found = advertised(None, bind, None, &[peer.to_string()]);
             assert_eq!(found.map(|found| found.is_unroutable), Ok(warned), "{peer}");
         }
     }

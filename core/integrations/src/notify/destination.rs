@@ -1,15 +1,18 @@
 //! Where notifications go: the endpoint and the rate limit scope of each integration.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 
-use super::{Job, Kind, data::Data, render::Render};
+use super::{Integration, Job, Kind, Notification, data::Data, render::Render};
 use crate::{
     client::{
         HttpConfig, Secret, SecretSource,
         http::{Auth, TextSource},
     },
     hash::xxh64_seeded,
+    nflog::Reason,
+    template::Set,
     time::Timestamp,
+    wire::url::authority,
     yaml::Out,
 };
 
@@ -72,6 +75,32 @@ impl Job {
     }
 }
 
+/// Identifies the host and port that a notification goes to. Renders templates.
+///
+/// Files are read only during an attempt, so all URLs from files count as one host per kind.
+pub fn host_of(
+    integration: &Arc<Integration>,
+    notification: &Arc<Notification>,
+    templates: &Set,
+    now: Timestamp,
+) -> u64 {
+    let job = Job {
+        notification: notification.clone(),
+        integration: integration.clone(),
+        reason: Reason::Unknown,
+        user_agent: Arc::default(),
+        environment: Arc::default(),
+        hostname: Arc::default(),
+        templates: templates.clone(),
+        stored: BTreeMap::new(),
+    };
+    // The address of a mail server is only a host and a port.
+    let keeps_only_hosts = !matches!(integration.kind, Kind::Email(_));
+    let mut id = Identity { keeps_only_hosts, ..Identity::new(&job, now) };
+    integration.kind.address(&mut id);
+    id.hash
+}
+
 /// A hash of settings as rendered for one notification. No secret can be read from it.
 ///
 /// A setting that comes from a file is represented by the file's path, since files are read only
@@ -80,6 +109,8 @@ pub struct Identity<'a> {
     job: &'a Job,
     render: Render<'a>,
     hash: u64,
+    /// Whether only the host and port of URLs are added.
+    keeps_only_hosts: bool,
 }
 
 impl<'a> Identity<'a> {
@@ -91,7 +122,12 @@ impl<'a> Identity<'a> {
             _ => 0,
         };
         let render = Render::new(Data::new(job, max_alerts), &job.templates, now);
-        Self { job, render, hash: xxh64_seeded(job.integration.name.as_bytes(), 0) }
+        Self {
+            job,
+            render,
+            hash: xxh64_seeded(job.integration.name.as_bytes(), 0),
+            keeps_only_hosts: false,
+        }
     }
 
     /// Adds the proxy, the TLS settings and the token server.
@@ -118,7 +154,12 @@ impl<'a> Identity<'a> {
 
     /// Adds settings as they are written.
     pub(super) fn literal(&mut self, parts: &[&str]) {
-        for part in parts {
+        for &part in parts {
+            let part = match (self.keeps_only_hosts, part) {
+                (false, _) => part,
+                (true, url) if url.contains("://") => authority(url),
+                (true, _) => "",
+            };
             // The length keeps "ab" and "c" apart from "a" and "bc".
             self.hash = xxh64_seeded(part.as_bytes(), self.hash ^ part.len() as u64);
         }

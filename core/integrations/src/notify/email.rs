@@ -44,6 +44,7 @@ use crate::{
         outcome::{fail, retry},
         secret_cache::Account,
         smtp::{self, Login, Mail, Mechanism, Security, Session, Settings},
+        url::ascii_name,
     },
     nflog::Value,
     schema::{Context, Smarthost, schema},
@@ -247,9 +248,9 @@ impl EmailConfig {
         };
         let host = if self.smarthost.host.is_empty() { HELLO } else { &self.smarthost.host };
         Ok(Settings {
-            host: host.to_string(),
+            host: ascii_name(host).unwrap_or(host.into()).into_owned(),
             port,
-            hello: hello.to_string(),
+            hello: ascii_name(hello).unwrap_or(hello.into()).into_owned(),
             tls: self.tls_config.clone().unwrap_or_default(),
             security: self.security(),
             login,

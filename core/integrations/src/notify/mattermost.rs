@@ -6,6 +6,8 @@ use alloc::{
     vec::Vec,
 };
 
+use serde_json::Value as Json;
+
 use super::{
     constraint::{
         Constraint::{Chars, OneOfOr, StartsWith},
@@ -20,13 +22,16 @@ use super::{
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{HttpConfig, Outcome, Request, secret::SecretUrl},
+    client::{HttpConfig, HttpResponse, Outcome, Request, secret::SecretUrl},
     schema::{Context, schema},
     yaml::{Abort, Cursor},
 };
 
 /// The maximum size in bytes of a fallback message in the title.
 const TITLE_MAX: usize = 500;
+
+const WITHOUT_REMINDERS: &str = "Mattermost rejected the message; sent it without \
+    persistent_notifications, which needs one to five mentioned members of the channel";
 
 schema! {
     /// Posts to a Mattermost incoming webhook, whose URL is required here or in `global`. Without
@@ -208,7 +213,7 @@ impl MattermostAttachment {
 
 impl MattermostPriority {
     /// Writes the priority, with the options that Mattermost allows at that priority.
-    fn body(&self, render: &mut Render<'_>) -> Option<String> {
+    fn body(&self, render: &mut Render<'_>, may_remind: bool) -> Option<String> {
         let word = render.optional("priority", &self.priority, "");
         if word.is_empty() {
             return None;
@@ -218,10 +223,14 @@ impl MattermostPriority {
         if self.requested_ack && word != "standard" {
             body.boolean("requested_ack", true);
         }
-        if self.persistent_notifications && word == "urgent" {
+        if may_remind && self.reminds_at(&word) {
             body.boolean("persistent_notifications", true);
         }
         Some(body.done())
+    }
+
+    fn reminds_at(&self, priority: &str) -> bool {
+        self.persistent_notifications && priority == "urgent"
     }
 }
 
@@ -252,7 +261,20 @@ impl MattermostConfig {
         }
     }
 
-    fn body(&self, render: &mut Render<'_>) -> String {
+    /// Returns whether Mattermost may have refused a post because of its reminders. They need one
+    /// to five mentioned members of the channel, but the error does not name that cause.
+    fn blames_reminders(&self, render: &mut Render<'_>, response: &HttpResponse) -> bool {
+        let is_own_error = || {
+            serde_json::from_slice(&response.body).is_ok_and(|json: Json| json["id"].is_string())
+        };
+        matches!(response.status, 400 | 403 | 500)
+            && is_own_error()
+            && self.priority.as_ref().is_some_and(|settings| {
+                settings.reminds_at(&render.optional("priority", &settings.priority, ""))
+            })
+    }
+
+    fn body(&self, render: &mut Render<'_>, may_remind: bool) -> String {
         let (text, attachments) = if self.attachments.is_empty() {
             (String::new(), Vec::from([self.own_attachment().body(render)]))
         } else {
@@ -277,7 +299,8 @@ impl MattermostConfig {
         if !card.is_empty() {
             body.raw("props", &Object::new().text("card", &card).done());
         }
-        if let Some(priority) = self.priority.as_ref().and_then(|one| one.body(render)) {
+        if let Some(priority) = self.priority.as_ref().and_then(|one| one.body(render, may_remind))
+        {
             body.raw("priority", &priority);
         }
         body.done()
@@ -317,11 +340,19 @@ impl Service for MattermostConfig {
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
-        if let [response, ..] = context.answers {
-            let prefix = format!("channel {:?}: ", render.text(&self.channel));
-            return Ok(context.judge_body(response, &[]).with_prefix(&prefix).into());
-        }
-        let body = self.body(&mut render);
+        let may_remind = match context.answers {
+            [] => true,
+            [first] if self.blames_reminders(&mut render, first) => false,
+            [earlier @ .., last] => {
+                let outcome = context.judge_body(last, &[]);
+                if !earlier.is_empty() && outcome == Outcome::Delivered {
+                    render.warn(WITHOUT_REMINDERS);
+                }
+                let prefix = format!("channel {:?}: ", render.text(&self.channel));
+                return Ok(outcome.with_prefix(&prefix).into());
+            }
+        };
+        let body = self.body(&mut render, may_remind);
         render.finish()?;
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         Ok(Request::post_json(url, body).into())

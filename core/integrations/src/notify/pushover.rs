@@ -5,6 +5,7 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
+use core::time::Duration;
 
 use super::{
     Notification,
@@ -36,6 +37,8 @@ const EMERGENCY_ACTIVE: &str = "rings";
 /// Pushover's limits for the title and the message. They also size a fallback message.
 const TITLE_MAX: usize = 250;
 const MESSAGE_MAX: usize = 1024;
+/// The wait that Pushover asks for after a server error.
+const SERVER_ERROR_WAIT: Duration = Duration::from_secs(5);
 const TAG_LENGTH: usize = 32;
 const SECOND: i64 = 1_000_000_000;
 
@@ -135,7 +138,10 @@ impl Service for PushoverConfig {
         // Cancel the emergency once it resolves. If that fails, still send the resolved message.
         let should_cancel = context.stored(EMERGENCY_ACTIVE).is_some() && !context.is_firing();
         if let Some(response) = context.answers.get(usize::from(should_cancel)) {
-            let outcome = context.judge_json(response, "status", &0.into());
+            let mut outcome = context.judge_json(response, "status", &0.into());
+            if let (500.., Outcome::Retry { retry_after, .. }) = (response.status, &mut outcome) {
+                *retry_after = Some(retry_after.unwrap_or_default().max(SERVER_ERROR_WAIT));
+            }
             let marker = is_emergency.then(|| (EMERGENCY_ACTIVE.into(), Value::Str(tag.into())));
             let has_changed = outcome == Outcome::Delivered && (is_emergency || should_cancel);
             let store = has_changed.then(|| marker.into_iter().collect());

@@ -37,6 +37,9 @@ use crate::{
 /// The limit for the title. It also sizes a fallback message.
 const TITLE_CHARS_MAX: usize = 1024;
 
+/// The default of `Message_MaxAllowedSize`, which applies to the message and to each attachment.
+const TEXT_UNITS_MAX: usize = 5000;
+
 /// The default colour.
 const COLOR: &str = r#"{{ if eq .Status "firing" }}red{{ else }}green{{ end }}"#;
 
@@ -197,7 +200,8 @@ impl Service for RocketchatConfig {
     const PLACEHOLDER: &'static str = "token: <secret>, token_id: <secret>";
 
     const CONSTRAINTS: &'static [Rule] = &[
-        ("message_text", &[Utf16(5000)]),
+        ("message_text", &[Utf16(TEXT_UNITS_MAX)]),
+        ("text", &[Utf16(TEXT_UNITS_MAX)]),
         ("title", &[Chars(TITLE_CHARS_MAX)]),
         ("fields", &[RequiredOr("-")]),
         ("title_link", &[StartsWith(URL_PREFIXES)]),

@@ -475,7 +475,6 @@ fn request(
     let attempt = format!("attempt={attempt}; max={TRIES_MAX}");
     let length = body.len().to_string();
     let mut request = Request::new("POST", format!("{scheme}://{host}{path}"))
-        .header("Accept-Encoding", "gzip")
         .header("Amz-Sdk-Request", attempt.as_str());
     request.content_type = "application/x-www-form-urlencoded";
     request.reads_answer = true;

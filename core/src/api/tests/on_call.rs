@@ -68,6 +68,7 @@ impl Server {
         let settings = Settings::default();
         let text = join_extensions(CONFIG.as_bytes(), "extensions.yml", EXTENSIONS.as_bytes());
         let start = Start {
+            files_max: usize::MAX,
             settings: Arc::new(simulation_settings(&settings)),
             config: Arc::new(load_config(&text, &settings).expect("valid")),
             external_url: Arc::default(),

@@ -12,7 +12,6 @@ use crate::{
     delivery::{
         Deliveries,
         effect::{Ids, StepDone},
-        queue::integration_key,
         state::State,
     },
     id::DeliveryId,
@@ -28,7 +27,7 @@ impl Deliveries {
     /// Returns the memory for an attempt: its integration's own, and that of the accounts.
     pub(in crate::delivery) fn memory_for(&self, id: DeliveryId) -> Arc<SecretCache> {
         let plan = &self.table[&id].plan;
-        let memory = self.memories.get(&integration_key(plan)).cloned().unwrap_or_default();
+        let memory = self.memories.recall(plan);
         let integration = &plan.integration;
         if matches!(integration.kind, Kind::Email(_))
             || matches!(integration.http.auth, Auth::OAuth2(_))

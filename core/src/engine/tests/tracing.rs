@@ -89,6 +89,21 @@ fn a_failing_collector_is_logged_once_and_blocks_nothing() {
 }
 
 #[test]
+fn a_batch_is_sent_again_only_after_a_temporary_failure() {
+    const NO_CONNECTION: u16 = 0;
+    for (status, is_repeated) in [(NO_CONNECTION, true), (503, true), (400, false)] {
+        let mut rig = Rig::new(&config("sampling_fraction: 1"));
+        rig.world.status = status;
+        rig.post(&[("alertname", "A")], None);
+        rig.until(30_000);
+        let all = rig.world.exchanges.iter();
+        let mut exports = all.filter(|exchange| exchange.url.expose().ends_with("/v1/traces"));
+        let first = exports.next().expect("an export");
+        assert_eq!(exports.any(|later| later.body == first.body), is_repeated, "{status}");
+    }
+}
+
+#[test]
 fn client_requests_are_traced_and_exported_over_grpc() {
     let config = format!(
         "{CONFIG}tracing: {{endpoint: 'c:4317', tls_config: {{server_name: x}}, compression: gzip, \

@@ -156,6 +156,19 @@ fn server_errors_are_reported() {
 }
 
 #[test]
+fn only_a_temporary_status_allows_a_retry() {
+    let is_retried = |trailers: &[(&str, &str)]| {
+        let (mut call, _) = started(Vec::new());
+        respond(&mut call, trailers);
+        call.result().expect_err("it fails").kind != SendErrorKind::Invalid
+    };
+    let retried = (1..=17).filter(|code| is_retried(&[("grpc-status", &code.to_string())]));
+    assert_eq!(Vec::from_iter(retried), [1, 4, 10, 11, 14, 15]);
+    let details = STANDARD_NO_PAD.encode("\x1a\x2a\n\x28type.googleapis.com/google.rpc.RetryInfo");
+    assert!(is_retried(&[("grpc-status", "8"), ("grpc-status-details-bin", &details)]));
+}
+
+#[test]
 fn connection_and_protocol_errors_end_the_call() {
     let ends = |bytes: &[u8], text: &str| {
         let (mut call, _) = started(Vec::new());

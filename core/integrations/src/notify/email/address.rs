@@ -1,12 +1,15 @@
 //! Parses RFC 5322 address lists, including display names, comments and groups.
 
 use alloc::{
+    borrow::Cow,
     format,
     string::{String, ToString as _},
     vec::Vec,
 };
 
 use thiserror::Error;
+
+use crate::client::url::ascii_name;
 
 /// Maximum addresses in one recipient list; more are an error. Most mail servers accept a hundred.
 pub(crate) const MAIL_ADDRESSES_MAX: usize = 1000;
@@ -20,7 +23,7 @@ pub(crate) const MAIL_COMMENTS_MAX: usize = 50;
 pub(super) struct Mailbox {
     /// Empty if there is no display name.
     pub(super) name: String,
-    /// The address as used in SMTP commands.
+    /// The address as used in SMTP commands, with the domain in its ASCII form.
     pub(super) address: String,
 }
 
@@ -55,6 +58,8 @@ pub(super) enum AddressError {
     MissingAt { before: String },
     #[error("unexpected character {0:?} in an address")]
     UnexpectedCharacter(char),
+    #[error("{0:?} is not a valid international domain name")]
+    InvalidDomain(String),
     #[error("{part} is empty")]
     Empty { part: &'static str },
     #[error("misplaced dot in {part}")]
@@ -203,7 +208,12 @@ impl Scan<'_> {
             self.rest = rest;
             literal.to_string()
         } else {
-            let domain = self.atom();
+            let written = self.atom();
+            // The conversion maps some characters to ASCII ones that would end the address.
+            let is_valid = |ascii: &Cow<'_, str>| ascii.chars().all(|c| c == '.' || is_atom(c));
+            let Some(domain) = ascii_name(&written).filter(is_valid).map(Cow::into_owned) else {
+                return Err(AddressError::InvalidDomain(written));
+            };
             check_dots(&domain, "the domain")?;
             domain
         };
@@ -334,7 +344,8 @@ mod tests {
             ("\"ab\"@x", &["ab@x"]),
             ("\"a\\\"b\"@x", &["\"a\\\"b\"@x"]),
             ("a@[127.0.0.1]", &["a@[127.0.0.1]"]),
-            ("jörg@exämple.org", &["jörg@exämple.org"]),
+            ("jörg@exämple.org", &["jörg@xn--exmple-cua.org"]),
+            ("Ops <ops@BÜCHER。example>", &["ops@xn--bcher-kva.example"]),
             ("o'brien+x@a-b.c", &["o'brien+x@a-b.c"]),
         ] {
             assert_eq!(parse_list(text).expect(text), expected, "{text}");
@@ -360,6 +371,7 @@ mod tests {
             ("\"a@b", "unclosed quoted"),
             ("a@b (x", "unclosed comment"),
             ("team: a@b", "missing ';'"),
+            ("a@b，c", "not a valid international domain name"),
             ("a@[x", "unclosed domain"),
             ("\"a\r\nRCPT TO:<x>\"@b", "control"),
             ("a@b\r\nRCPT", "expected a comma"),

@@ -278,6 +278,7 @@ mod tests {
         );
         assert_eq!(addresses("\"Doe, Jö\" <j@b>"), "=?utf-8?q?Doe=2C_J=C3=B6?= <j@b>");
         // A non-ASCII address is unchanged: the email is sent only to servers with SMTPUTF8.
+        assert_eq!(addresses("a@bücher.example"), "a@xn--bcher-kva.example");
         assert_eq!(addresses("Bär <bär@b>"), "=?utf-8?q?B=C3=A4r?= <bär@b>");
         assert_eq!(addresses("not ä list"), "=?utf-8?q?not_=C3=A4_list?=");
     }

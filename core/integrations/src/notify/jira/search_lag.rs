@@ -1,10 +1,7 @@
 //! Remembers the issue that a group wrote last. Jira Cloud's search shows a write only after a
 //! while, unless the request names the issue in `reconcileIssues`.
 
-use alloc::{
-    format,
-    string::{String, ToString as _},
-};
+use alloc::string::ToString as _;
 use core::time::Duration;
 
 use crate::{
@@ -19,8 +16,8 @@ const LAG_MAX: Duration = Duration::from_secs(15 * 60);
 /// The notification log keys for the issue's ID, and for the end of the lag in Unix nanoseconds.
 const ID: &str = "issueId";
 const UNTIL: &str = "issueLagsUntil";
-/// The prefix of the cache entries for issues.
-const CACHED: &str = "issue ";
+/// The cache entry for the issue. With Jira, each group has a cache of its own.
+const CACHED: &str = "issue";
 
 /// Returns the ID of the group's issue, if the search may not show its last write yet.
 pub(super) fn recent_issue(context: &AttemptContext<'_>) -> Option<i64> {
@@ -29,7 +26,7 @@ pub(super) fn recent_issue(context: &AttemptContext<'_>) -> Option<i64> {
     {
         return (context.now < Timestamp::from_nanos(*until)).then_some(*id);
     }
-    context.memory.recall(&cache_name(context), context.now)?.expose().parse().ok()
+    context.memory.recall(CACHED, context.now)?.expose().parse().ok()
 }
 
 /// Returns the state to save after a write to the group's issue.
@@ -38,13 +35,8 @@ pub(super) fn remember(context: &AttemptContext<'_>, id: i64) -> SavedState {
     let store = [(ID.into(), Value::Int(id)), (UNTIL.into(), Value::Int(until.as_nanos()))];
     // The log survives restarts and reaches peers, but a group that fires again starts without its
     // data. The cache covers that case.
-    let mut memory = context.memory.with(&cache_name(context), Secret::new(id.to_string()), until);
-    memory.retain(|name, (_, expiry)| !name.starts_with(CACHED) || context.now < *expiry);
+    let memory = context.memory.with(CACHED, Secret::new(id.to_string()), until);
     SavedState { store: Some(store.into()), memory: Some(memory) }
-}
-
-fn cache_name(context: &AttemptContext<'_>) -> String {
-    format!("{CACHED}{}", context.key_hash())
 }
 
 #[cfg(test)]

@@ -13,9 +13,7 @@ pub(crate) struct Urgency {
 impl Urgency {
     /// Returns the urgency of a notification that has been pending `since` a time.
     pub(crate) fn of(plan: &Plan, since: Instant) -> Self {
-        let firing = plan.notification.alerts.iter().filter(|copy| !copy.resolved);
-        let severity = firing.map(|copy| Severity::of(&copy.alert.labels)).min();
-        Self { severity: severity.unwrap_or(Severity::Info), since }
+        Self { severity: plan.severity(), since }
     }
 }
 

@@ -45,9 +45,6 @@ const POLLS_MAX: usize = 64;
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The requests that a serial service allows at a time. Polls make one of them at most.
-const SERIAL_REQUESTS_MAX: usize = 2;
-
 /// The failures of a poll in a row after which its integration counts as failing. One refusal is
 /// enough.
 const FAILING_POLLS: u32 = 2;
@@ -178,13 +175,9 @@ impl Polls {
         });
         let Some(next) = self.queue.front() else { return };
         let service = next.demand.integration.name;
-        let is_request = |id: &DeliveryId| {
-            deliveries.is_in_attempt(*id)
-                && deliveries.plan(*id).is_some_and(|plan| plan.integration.name == service)
-        };
         let is_polling = self.running.values().any(|poll| poll.demand.integration.name == service);
         if !is_polling
-            && deliveries.ids().filter(is_request).count() < SERIAL_REQUESTS_MAX
+            && deliveries.has_spare_place()
             && let Some(request) = self.queue.pop_front()
         {
             self.backoff.on_serial_start(now, &request.subject);
