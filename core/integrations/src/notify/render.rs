@@ -7,6 +7,9 @@
 //!
 //! During an attempt, the first two also repair values that the service would refuse.
 
+mod answers;
+#[cfg(test)]
+mod answers_tests;
 pub(super) mod samples;
 mod shorten;
 mod summary;

@@ -167,7 +167,11 @@ impl SlackConfig {
         if let Some(error) = refusal {
             render
                 .warn(format!("Slack refused the content with {error}; sent the fallback message"));
-            let text = fallback_message::write(&render.ranked(), "the message", error, &form);
+            let mut text = fallback_message::write(&render.ranked(), "the message", error, &form);
+            let refused = self.body(render, channel, step, ts, None);
+            if let Some(link) = render.answers_in(&refused).and_then(|answers| answers.link) {
+                text += &format!("\n<{link}|Acknowledge>");
+            }
             return body.text("text", &text).raw("attachments", "[]").done();
         }
         body.some_text("text", &render.message("message_text", &self.message_text, &form));

@@ -122,13 +122,20 @@ impl TelegramConfig {
         if self.is_only_markup(&message) {
             message = render.repair_message("message", String::new(), &form);
         }
-        let fits = |text: &str| self.excess(&links::limit(text, form.markup), is_plain).is_none();
+        let kept = render.acknowledge_prefix();
+        let fits =
+            |text: &str| self.excess(&links::limit(text, form.markup, &kept), is_plain).is_none();
         let mut message = render.shorten("message", &self.message, &form, message, &fits);
         if is_plain && form.is_html() {
-            message = visible_html_text(&message);
-            return Ok(render.repair("message (visible text)", message, ""));
+            let text = visible_html_text(&message);
+            // The targets of links are not visible, so the acknowledge link is appended.
+            let form = FieldFormat { markup: Markup::Plain, ..form };
+            let fits = |text: &str| text.chars().count() <= MESSAGE_CHARS_MAX;
+            let answers = render.answers_in(&message);
+            let kept = answers.and_then(|answers| answers.after_cut(&text, "", &form, &fits));
+            return Ok(render.repair("message (visible text)", kept.unwrap_or(text), ""));
         }
-        if let Cow::Owned(limited) = links::limit(&message, form.markup) {
+        if let Cow::Owned(limited) = links::limit(&message, form.markup, &kept) {
             render.warn(format!(
                 "link targets must be at most {LINK_BYTES_MAX} bytes in total; sent the longest \
                  links as text"

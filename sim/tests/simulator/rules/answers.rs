@@ -97,6 +97,7 @@ fn a_reply_that_acknowledges_nothing_is_reported_once_with_its_reason() {
             (120.0, 1, PHONE, "on it"),
             (140.0, 1, PHONE, "999999"),
             (160.0, 1, PHONE, "Disliked “A delivered CODE”"),
+            (170.0, 1, "+15555550199", "999999"),
             (180.0, 1, "+15555550199", "CODE"),
         ] {
             test.reply_at(second, message, from, text);
@@ -110,6 +111,7 @@ fn a_reply_that_acknowledges_nothing_is_reported_once_with_its_reason() {
             "it has no reply code",
             "it only quotes the message; send the code",
             "no message to this number has its code",
+            "no message to this number has its code",
             "the firing that its message showed has ended",
         ];
         assert_eq!(reasons, expected);
@@ -122,6 +124,25 @@ fn a_reply_that_acknowledges_nothing_is_reported_once_with_its_reason() {
         }
         test.reply_at(300.0, 1, PHONE, "Liked “A delivered CODE”");
         assert_eq!(test.acknowledged_at(315.0, 0), [1]);
+    }
+}
+
+#[test]
+fn a_reply_counts_from_any_spelling_of_the_number_and_is_logged_from_other_numbers() {
+    for (from, counts) in [
+        ("+159555550101", true),
+        ("+1555550101", true),
+        ("+16555550101", false),
+        ("+15565550101", false),
+    ] {
+        let mut test = paged(1, "");
+        test.reply_at(10.0, 0, from, "CODE");
+        assert_eq!(test.acknowledged_at(60.0, 0).len(), usize::from(counts), "{from}");
+        let log = test.fleet.world.log(test.fleet.host(0)).iter();
+        let logged = log.filter(
+            |(_, event)| matches!(event, Event::ReplyIgnored { author, .. } if &**author == from),
+        );
+        assert_eq!(logged.count(), usize::from(!counts), "{from}");
     }
 }
 

@@ -1,6 +1,8 @@
 //! Finds the reply codes in the text of an SMS, and whether the person has typed them.
 
-use alloc::{string::String, vec::Vec};
+use alloc::{borrow::Cow, string::String, vec::Vec};
+
+use regex_syntax::hir::{Class, HirKind};
 
 use super::ReplyForm;
 
@@ -14,6 +16,7 @@ const LIKES: [&str; 4] = ["liked", "👍to", "reacted👍to", "reactedwith👍to
 const REPEATED_WORDS_MAX: usize = 4;
 
 pub(super) fn read(text: &str) -> (ReplyForm, Vec<u32>) {
+    let text = &*with_ascii_digits(text);
     let (before, quoted, after) = split_quotation(text);
     let own_lines = before.lines().chain(after.lines()).filter(|it| !it.starts_with('>'));
     let typed = Vec::from_iter(own_lines.flat_map(codes));
@@ -32,6 +35,23 @@ pub(super) fn read(text: &str) -> (ReplyForm, Vec<u32>) {
     }
     let all = Vec::from_iter(codes(text));
     (if all.is_empty() { ReplyForm::Direct } else { ReplyForm::Quotation }, all)
+}
+
+/// Replaces the decimal digits of other scripts, which many keyboards type by default.
+fn with_ascii_digits(text: &str) -> Cow<'_, str> {
+    if !text.contains(|c: char| !c.is_ascii() && c.is_numeric()) {
+        return text.into();
+    }
+    let digits = regex_syntax::parse(r"\d").expect("the expression is valid");
+    let HirKind::Class(Class::Unicode(digits)) = digits.kind() else {
+        unreachable!("the expression is a class of Unicode characters");
+    };
+    // Unicode puts the digits of each script in a row, from zero to nine.
+    let to_ascii = |c: char| {
+        let row = digits.iter().find(|row| (row.start()..=row.end()).contains(&c))?;
+        char::from_digit((u32::from(c) - u32::from(row.start())) % 10, 10)
+    };
+    text.chars().map(|c| to_ascii(c).unwrap_or(c)).collect()
 }
 
 /// Splits a text at its first and last quotation marks. A quotation that was cut off has no last.
@@ -85,6 +105,9 @@ mod tests {
             ("“4821”", Direct, &[4821]),
             ("4821 “PAGE”", Direct, &[4821]),
             ("> Down db:5432.\n4821", Direct, &[4821]),
+            ("٤٨٢١ ۴۸۲۲ ४८२३ ４８２４ 𝟺𝟾𝟸𝟻", Direct, &[4821, 4822, 4823, 4824, 4825]),
+            ("「４８２１」", Direct, &[4821]),
+            ("④⑧②① ⁴⁸²¹", Direct, &[]),
             ("on it", Direct, &[]),
             ("04821 14821", Direct, &[]),
             ("Liked “PAGE”", Like, &[4821]),

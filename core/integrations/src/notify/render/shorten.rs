@@ -39,7 +39,8 @@ impl<'a> Render<'a> {
     }
 
     /// Omits alerts from the text of a field until it fits. If that does not help, the result is
-    /// still too large, and has the most important alerts first.
+    /// still too large, and has the most important alerts first. A text with a reply code or an
+    /// acknowledge link is shortened further, because the caller's cut could remove them.
     pub(in crate::notify) fn shorten(
         &self,
         field: &str,
@@ -48,7 +49,7 @@ impl<'a> Render<'a> {
         whole: String,
         fits: &dyn Fn(&str) -> bool,
     ) -> String {
-        if self.data.alerts.len() < 2 || fits(&whole) {
+        if fits(&whole) || (self.data.alerts.len() < 2 && self.answers_in(&whole).is_none()) {
             return whole;
         }
         self.with_fewer_alerts(field, template, form, fits).unwrap_or(whole)
@@ -77,31 +78,47 @@ impl<'a> Render<'a> {
         let data = self.ranked();
         let changes = self.changes(&data);
         let (value, total) = (Value::Data(Arc::new(template_data(&data))), data.alerts.len());
-        let render = |count: usize| {
+        let render_value = |value: &Value, count: usize| {
             let mut changes = changes.clone();
             changes.omitted = data.alerts[count..].iter().map(|it| it.fingerprint.0).collect();
             changes.omitted.sort_unstable();
             let set = self.set.with_changes(changes);
             if form.is_html() {
-                set.render_html(template, &value, &self.env).ok()
+                set.render_html(template, value, &self.env).ok()
             } else {
-                set.render(template, &value, &self.env).ok()
+                set.render(template, value, &self.env).ok()
             }
         };
+        let render = |count: usize| render_value(&value, count);
         let rest = |count: usize| {
             let dots = if form.markup == Markup::TelegramMarkdownV2 { r"\.\.\." } else { "..." };
             format!("{}{dots} and {} more", if form.is_line { " " } else { "\n\n" }, total - count)
         };
         let first = render(1)?;
-        if first == render(total)? {
+        let lists_alerts = total > 1 && first != render(total)?;
+        let suffix = if lists_alerts { rest(1) } else { String::new() };
+        let mut best = first.clone() + &suffix;
+        if !fits(&best)
+            && let Some(answers) = self.answers_in(&first)
+            && let Some(text) = answers
+                .with_shorter_annotations(
+                    &data,
+                    &|value| Some(render_value(value, 1)? + &suffix),
+                    fits,
+                )
+                .or_else(|| answers.after_cut(&first, &suffix, form, fits))
+        {
+            self.warn_shortened(field);
+            return Some(text);
+        }
+        if !lists_alerts {
             return Some(first);
         }
         self.warn_shortened(field);
-        let mut best = first.clone() + &rest(1);
         if !fits(&best) {
             // Telegram rejects HTML that is cut inside an element.
             let can_cut = form.markup != Markup::Html;
-            return Some(if can_cut { cut_to_fit(&first, &rest(1), fits) } else { best });
+            return Some(if can_cut { cut_to_fit(&first, &suffix, fits) } else { best });
         }
         // `few` alerts are known to fit, and `many` are known not to. Usually only a few do.
         let (mut few, mut many) = (1, total);

@@ -18,15 +18,18 @@ struct Link {
 }
 
 /// Removes the markup of the longest links until the others fit; among equals, of the last ones.
-/// The result is borrowed if all fit.
-pub(super) fn limit(message: &str, markup: Markup) -> Cow<'_, str> {
+/// Links whose targets have the prefix `kept` are removed last. The result is borrowed if all fit.
+pub(super) fn limit<'a>(message: &'a str, markup: Markup, kept: &str) -> Cow<'a, str> {
     let mut links = match markup {
         _ if message.len() <= LINK_BYTES_MAX => Vec::new(),
         Markup::Html => html_links(message),
         Markup::TelegramMarkdown | Markup::TelegramMarkdownV2 => markdown_links(message),
         _ => Vec::new(),
     };
-    links.sort_by_key(|link| link.target_bytes);
+    links.sort_by_cached_key(|link| {
+        let is_kept = link.markup.iter().any(|range| message[range.clone()].contains(kept));
+        (!is_kept, link.target_bytes)
+    });
     let mut total = 0;
     let mut removed = Vec::new();
     for link in links {
@@ -130,10 +133,11 @@ mod tests {
             ),
             (Markup::TelegramMarkdownV2, r"[*a\]*](URL\)URL`URL)\.", r"*a\]*\."),
             (Markup::TelegramMarkdownV2, "```\n[a](URLURLURL)```", "```\n[a](URLURLURL)```"),
+            (Markup::TelegramMarkdown, "[a](URL) [b](URL) [c](/a/URL)", "[a](URL) b [c](/a/URL)"),
             (Markup::Plain, "[a](URLURLURL)", "[a](URLURLURL)"),
         ] {
             let message = message.replace("URL", &url);
-            assert_eq!(limit(&message, markup).replace(&url, "URL"), expected);
+            assert_eq!(limit(&message, markup, "/a/").replace(&url, "URL"), expected);
         }
     }
 
@@ -144,7 +148,7 @@ mod tests {
         ) {
             let message = message.replace('U', &"u".repeat(LINK_BYTES_MAX));
             for markup in [Markup::Html, Markup::TelegramMarkdownV2] {
-                prop_assert!(limit(&message, markup).len() <= message.len());
+                prop_assert!(limit(&message, markup, "/a/").len() <= message.len());
             }
         }
     }

@@ -6,7 +6,9 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::cell::LazyCell;
 
-use super::replies::{Answer, ReplyReader, alerts_of, author, ignored_report};
+use super::replies::{
+    Answer, ReplyReader, alerts_of, author, ignored_report, is_same_phone, sender_name,
+};
 use crate::{
     alert::firing::POST_SPREAD,
     config::Config,
@@ -57,8 +59,14 @@ pub(crate) fn read(
                 if !is_recent || cx.records.get(&reported).is_some() {
                     continue;
                 }
-                // The replies of strangers are not reported.
-                let Some(any_key) = recipients.get(&*reply.from) else { continue };
+                let recipient = recipients.iter().find(|(to, _)| is_same_phone(to, &reply.from));
+                let Some((_, any_key)) = recipient else {
+                    // The other texts of strangers are not reported.
+                    let Some(report) = stranger_report(cx, origin, reply, reason) else { continue };
+                    reports.push(report);
+                    cx.records.write(now, reported, now + REPLY_REPORTED_FOR * 2, Content::Notice);
+                    continue;
+                };
                 let known = named.iter().find_map(|id| cx.records.messages().get(*id));
                 let key = known.map_or(any_key, |message| &message.key);
                 let is_in_flight = reason == IgnoreReason::UnknownCode
@@ -67,7 +75,7 @@ pub(crate) fn read(
                     continue;
                 }
                 let alerts = subject(cx, origin, reply, &named);
-                reports.push(ignored_report(cx, key, reply, reason, alerts));
+                reports.push(ignored_report(author(config, key, reply), key, reason, alerts));
                 reported
             }
         };
@@ -119,9 +127,28 @@ fn named_messages(cx: &Context<'_>, origin: u64, reply: &Reply) -> Vec<MessageId
 
 /// Returns whether the sender of a reply had got a message by then.
 fn was_sent(message: &Message, origin: u64, reply: &Reply) -> bool {
-    message.origin == origin
-        && message.copies.iter().any(|copy| copy.to == reply.from)
-        && reply.at.is_none_or(|at| at + CLOCK_SKEW_MAX >= message.as_of)
+    precedes(message, origin, reply)
+        && message.copies.iter().any(|copy| is_same_phone(&copy.to, &reply.from))
+}
+
+/// Returns whether a message was sent, to anybody, before a reply arrived in its inbox.
+fn precedes(message: &Message, origin: u64, reply: &Reply) -> bool {
+    message.origin == origin && reply.at.is_none_or(|at| at + CLOCK_SKEW_MAX >= message.as_of)
+}
+
+/// Returns the report about a reply from a number that no integration texts, if it has the code of
+/// a message. The person may have a second phone, or forward the messages.
+fn stranger_report(
+    cx: &Context<'_>,
+    origin: u64,
+    reply: &Reply,
+    reason: IgnoreReason,
+) -> Option<Report> {
+    let ids = reply.codes.iter().flat_map(|code| cx.records.with_reply_code(*code));
+    let mut messages = ids.filter_map(|id| Some((id, cx.records.messages().get(id)?)));
+    let (id, message) = messages.find(|(_, message)| precedes(message, origin, reply))?;
+    let author = sender_name(cx.state.config, &message.key, reply);
+    Some(ignored_report(author, &message.key, reason, sorted(alerts_of(cx, id))))
 }
 
 /// Returns whether a reply has created the acknowledgement of a message, on a member whose version

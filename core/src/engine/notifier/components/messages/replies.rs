@@ -184,7 +184,8 @@ impl ReplyReader {
                 Vec::from_iter(hashes_of(&message).filter(|hash| !is_acknowledged(cx, *hash)));
             // An edit keeps the mark that has acknowledged the alerts, which is not worth a report.
             if !open.is_empty() {
-                reports.push(ignored_report(cx, &message.key, first, reason, open));
+                let author = author(cx.state.config, &message.key, first);
+                reports.push(ignored_report(author, &message.key, reason, open));
             }
             advance(cx, id, Replies::Closed);
         }
@@ -270,14 +271,13 @@ fn acknowledge_message(
 /// Returns the report, for the log and the timelines of some alerts, that a reply has acknowledged
 /// nothing.
 pub(super) fn ignored_report(
-    cx: &Context<'_>,
+    author: Arc<str>,
     key: &Key,
-    reply: &Reply,
     reason: IgnoreReason,
     alerts: Vec<u64>,
 ) -> Report {
     Report::ReplyIgnored(Box::new(IgnoredReply {
-        author: author(cx.state.config, key, reply),
+        author,
         receiver: key.receiver.clone(),
         integration: integration_id_of(key).to_string().into(),
         alerts,
@@ -338,14 +338,32 @@ pub(super) fn alerts_of(cx: &Context<'_>, id: MessageId) -> Vec<u64> {
     }
 }
 
-/// Returns the name under which a reply is recorded. Every reader sees it, so most of a phone
-/// number is masked under access rules, and if it comes from an environment variable.
+/// Returns whether two numbers have the same first two and last eight digits. Carriers differ in
+/// between, as with the 1 after +52 in Mexico and the 9 after +54 in Argentina.
+pub(super) fn is_same_phone(one: &str, other: &str) -> bool {
+    let ends = |number: &str| {
+        let digits = Vec::from_iter(number.bytes().filter(u8::is_ascii_digit));
+        Some((*digits.first_chunk::<2>()?, *digits.last_chunk::<8>()?))
+    };
+    one == other || ends(one).is_some_and(|own| ends(other) == Some(own))
+}
+
+/// Returns the name under which the reply of a recipient is recorded.
 pub(super) fn author(config: &Config, key: &Key, reply: &Reply) -> Arc<str> {
-    if let Some(owner) = config.extensions().schedules.owner(&key.receiver) {
-        return owner.clone();
-    }
+    let owner = config.extensions().schedules.owner(&key.receiver);
+    owner.cloned().unwrap_or_else(|| sender_name(config, key, reply))
+}
+
+/// Returns the sender of a reply. Every reader sees it, so most of a phone number is masked under
+/// access rules, and if any spelling of it comes from an environment variable.
+pub(super) fn sender_name(config: &Config, key: &Key, reply: &Reply) -> Arc<str> {
     let name = printable(&reply.from);
-    let is_masked = config.access_rules().is_some() || config.expanded.hide(&name) != name;
+    let is_hidden = |number: &str| config.expanded.hide(number) != number;
+    let follower = config.integration(key).and_then(|integration| integration.kind.follower());
+    let mut numbers = follower.into_iter().flat_map(|follower| follower.texted_numbers());
+    let is_masked = config.access_rules().is_some()
+        || is_hidden(&name)
+        || numbers.any(|number| is_same_phone(number, &name) && is_hidden(number));
     match name.strip_prefix('+') {
         Some(digits) if is_masked && digits.is_ascii() => {
             format!("phone ending in {}", &digits[digits.len().saturating_sub(4)..]).into()
