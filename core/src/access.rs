@@ -15,7 +15,8 @@ mod scope;
 mod token;
 
 pub use self::{
-    actor::Actor, identity::Peer, permission::Permission, refusal_limit::RefusalLimit, rules::Rules,
+    actor::Actor, identity::Peer, permission::Permission, refusal_limit::RefusalLimit,
+    rules::Rules, token::TokenError,
 };
 pub(crate) use self::{
     actor::ScopeError,

@@ -118,6 +118,9 @@ pub struct Config {
     /// The warnings and [lint warnings](lint_warnings) which mean that a notification will not be
     /// sent, or not as configured.
     pub untold: Vec<Warning>,
+    /// The subset of those for which `check-config` fails: campana's own settings that are certain
+    /// to notify nobody. A server only logs them, so that an upgrade cannot keep it from starting.
+    pub failures: Vec<Warning>,
     /// How many templates of receivers in use are certain to fail.
     pub broken_templates: usize,
     /// The YAML document, for the source locations of warnings from [`Config::complete`].
@@ -209,9 +212,16 @@ impl Config {
         self.extensions.heartbeats = self.extensions.heartbeats.retained(keep);
     }
 
+    /// Returns whether the files are all that a server would have. Without an extensions file, or
+    /// with skipped optional entries, a server may have more integrations and routes.
+    const fn has_all_files(&self) -> bool {
+        self.extensions.file.is_some() && self.extensions.skipped.is_empty()
+    }
+
     /// Makes the warnings about the extensions file name it.
     fn relocate_warnings(&mut self) {
         let all = self.warnings.iter_mut().chain(&mut self.untold).chain(&mut self.lints);
+        let all = all.chain(&mut self.failures);
         all.for_each(|Warning(problem)| self.extensions.relocate(problem));
     }
 

@@ -51,13 +51,16 @@ pub struct Context<'a> {
     /// The subset of the warnings that imply missed notifications.
     #[doc(hidden)]
     pub untold: RefCell<Vec<Warning>>,
+    /// The subset of those for which `check-config` fails.
+    #[doc(hidden)]
+    pub failures: RefCell<Vec<Warning>>,
 }
 
 impl<'a> Context<'a> {
     /// Creates a context without warnings.
     pub const fn new(mode: Mode, directory: &'a str) -> Self {
-        let untold = RefCell::new(Vec::new());
-        Self { mode, directory, warnings: RefCell::new(Vec::new()), untold }
+        let (untold, failures) = (RefCell::new(Vec::new()), RefCell::new(Vec::new()));
+        Self { mode, directory, warnings: RefCell::new(Vec::new()), untold, failures }
     }
 
     /// Records a warning.
@@ -70,6 +73,14 @@ impl<'a> Context<'a> {
         let warning = Warning(at.problem(text));
         self.untold.borrow_mut().push(warning.clone());
         self.warnings.borrow_mut().push(warning);
+    }
+
+    /// Records a warning for which `check-config` fails, although a server loads the file. It is
+    /// for campana's own settings that are certain to lose notifications.
+    pub fn fail_check(&self, at: &Cursor<'_>, text: impl Into<String>) {
+        let text = text.into();
+        self.failures.borrow_mut().push(Warning(at.problem(&text)));
+        self.warn_missed_notifications(at, text);
     }
 
     /// Resolves a path relative to the configuration's directory.

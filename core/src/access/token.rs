@@ -32,6 +32,22 @@ impl Token {
     }
 }
 
+/// Why a token file is unusable.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TokenError {
+    /// The path of the file.
+    pub file: String,
+    /// The message, with the location of the entry.
+    pub text: String,
+}
+
+impl TokenError {
+    /// Returns the messages, one on each line.
+    pub fn join(errors: &[Self]) -> String {
+        Vec::from_iter(errors.iter().map(|error| &*error.text)).join("\n")
+    }
+}
+
 impl Rules {
     /// Returns the paths of the token files.
     pub fn token_files(&self) -> impl Iterator<Item = &str> {
@@ -43,7 +59,7 @@ impl Rules {
     pub fn read_tokens(
         &mut self,
         mut read: impl FnMut(&str) -> Result<Vec<u8>, String>,
-    ) -> Vec<String> {
+    ) -> Vec<TokenError> {
         let mut errors = Vec::new();
         for index in 0..self.tokens.len() {
             let token = &self.tokens[index];
@@ -52,10 +68,19 @@ impl Rules {
                 .and_then(|content| self.check_token(token, &content));
             match digest {
                 Ok(digest) => self.tokens[index].digest = Some(digest),
-                Err(error) => errors.push(format!("{}:{}: {error}", self.file, token.location)),
+                Err(error) => errors.push(TokenError {
+                    file: token.file.clone(),
+                    text: format!("{}:{}: {error}", self.file, token.location),
+                }),
             }
         }
         errors
+    }
+
+    /// Stops accepting the token of a file, until the file is read again.
+    pub fn revoke_token(&mut self, file: &str) {
+        let tokens = self.tokens.iter_mut().filter(|token| token.file == file);
+        tokens.for_each(|token| token.digest = None);
     }
 
     /// Returns the user whose token a request has.

@@ -3,7 +3,7 @@
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use super::{Config, Origin, Warning, Web, source::file_problem, web};
-use crate::access::Permission;
+use crate::access::{Permission, TokenError};
 
 impl Config {
     /// Returns the files that [`load_credentials`](Self::load_credentials) reads.
@@ -18,23 +18,21 @@ impl Config {
     /// authenticate. `web_file` is the value of `--web.config.file`.
     ///
     /// # Errors
-    /// One line for each unusable token file.
+    /// The unusable token files.
     #[doc(hidden)]
     pub fn load_credentials(
         &mut self,
         web_file: Option<&str>,
         mut read: impl FnMut(&str) -> Result<Vec<u8>, String>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Vec<TokenError>> {
         let Some(rules) = self.extensions.access.as_mut().map(Arc::make_mut) else { return Ok(()) };
         let errors = rules.read_tokens(&mut read);
-        if !errors.is_empty() {
-            return Err(errors.join("\n"));
-        }
+        let result = if errors.is_empty() { Ok(()) } else { Err(errors) };
         let web = web_file.map_or(Some(Web::default()), |file| {
             web(&read(file).ok()?, &Origin { file, directory: "" }).ok()
         });
         // An unusable web configuration has its own error, and leaves the previous one active.
-        let Some(web) = web else { return Ok(()) };
+        let Some(web) = web else { return result };
         let can_log_in = |user: Option<&str>| {
             web.tls.as_ref().is_some_and(|it| it.client_auth.is_verified())
                 || user.map_or(!web.users.is_empty(), |user| web.users.contains_key(user))
@@ -46,9 +44,11 @@ impl Config {
                  --web.config.file",
                 rules.file, rules.location
             );
+            // Without the flag, a check cannot know that the server has no passwords.
+            self.failures.extend(web_file.map(|_| Warning(file_problem(text.clone()))));
             self.warn_in_reload_response(text);
         }
-        Ok(())
+        result
     }
 
     /// Adds a warning if replacing `active` with this configuration turns access control off.

@@ -42,6 +42,7 @@ impl Config {
             event_recorder: None,
             warnings: Vec::new(),
             untold: Vec::new(),
+            failures: Vec::new(),
             lints: Vec::new(),
             document: None,
             replies: Default::default(),

@@ -135,6 +135,8 @@ pub(super) struct File {
     pub(super) warnings: Vec<Warning>,
     /// The subset of the warnings that imply missed notifications.
     pub(super) missed: Vec<Warning>,
+    /// The subset of those for which `check-config` fails.
+    pub(super) failures: Vec<Warning>,
 }
 
 /// Says where a section belongs, if `problem` reports it as an unknown key of the main file.
@@ -181,7 +183,8 @@ pub(super) fn read(
             return Err(problems);
         }
         let (warnings, missed) = (context.warnings.into_inner(), context.untold.into_inner());
-        Ok(File { document: Some(root), warnings, missed, ..file })
+        let failures = context.failures.into_inner();
+        Ok(File { document: Some(root), warnings, missed, failures, ..file })
     })
     .map_err(|mut problems: Vec<Problem>| {
         for problem in &mut problems {
@@ -193,7 +196,9 @@ pub(super) fn read(
     file.settings.has_settings = file.document.as_ref().is_some_and(hold::has_values);
     file.settings.access.iter_mut().for_each(|it| Arc::make_mut(it).file = name.into());
     file.settings.receiver_starts = file.document.iter().flat_map(receivers::starts).collect();
-    for Warning(problem) in file.warnings.iter_mut().chain(&mut file.missed) {
+    for Warning(problem) in
+        file.warnings.iter_mut().chain(&mut file.missed).chain(&mut file.failures)
+    {
         tag_as_extensions_file(&mut problem.line);
     }
     Ok(file)
@@ -289,9 +294,9 @@ impl File {
         settings.maintenance_windows.prolong_for(&settings.heartbeats);
         maintenance::check_intervals(&self.interval_names, main, problems);
         settings.schedules = self.schedules.resolve(main, options, problems);
-        let missed = self.schedules.missed(&settings.schedules, main);
-        self.warnings.extend(missed.iter().cloned().chain(self.schedules.advice(main, options)));
-        self.missed.extend(missed);
+        self.fail_check(self.schedules.missed(&settings.schedules, main));
+        self.fail_check(self.schedules.zoneless_intervals(&settings.schedules, main));
+        self.warnings.extend(schedules::misplaced_limits(main, options));
         self.warnings.extend(escalations::invisible_steps(
             &settings.escalations,
             &self.receiver_names,
@@ -313,20 +318,31 @@ impl File {
             );
             self.warnings.push(Warning(location.problem("", text)));
         }
-        let sources = self.receiver_names.iter().map(|it| &it.source);
-        for (name, location) in sources.filter(|it| !routed.contains(&*it.0)) {
+        for names in self.receiver_names.iter().filter(|names| !routed.contains(&*names.source.0)) {
+            let (name, location) = &names.source;
             let text = alloc::format!(
                 "no route notifies receiver {name:?}, so this escalation never starts; name the \
                  receiver of a route"
             );
-            self.missed.push(Warning(location.problem("", text.clone())));
-            self.warnings.push(Warning(location.problem("", text)));
+            let warning = Warning(location.problem("", text));
+            // The route of an optional entry may come from a generator.
+            self.failures.extend((!names.is_optional).then(|| warning.clone()));
+            self.missed.push(warning.clone());
+            self.warnings.push(warning);
         }
     }
 
     /// Warns about the rotations and people of a configuration that never get a shift.
     pub(super) fn warn_of_shifts(&mut self, roster: Roster<'_>) {
-        self.schedules.unused(roster, &mut self.warnings, &mut self.missed);
+        let hidden = self.schedules.unused(roster, &mut self.warnings);
+        self.fail_check(hidden);
+    }
+
+    /// Adds warnings for which `check-config` fails.
+    fn fail_check(&mut self, found: Vec<Warning>) {
+        self.warnings.extend_from_slice(&found);
+        self.missed.extend_from_slice(&found);
+        self.failures.extend(found);
     }
 
     /// Formats the file. Only receivers can hold secrets.

@@ -5,6 +5,7 @@ mod comment;
 mod dash;
 mod logic;
 mod reach;
+mod sender;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -42,6 +43,16 @@ pub(super) enum Severity {
     Advice,
     /// A notification will not be sent, or not as configured. A strict check fails.
     Strict,
+    /// One of campana's own settings is certain to notify nobody. Every check fails.
+    Failure,
+}
+
+impl Severity {
+    /// Returns the severity of an own setting that notifies nobody with the loaded routes and
+    /// receivers.
+    const fn of_unreached(config: &Config) -> Self {
+        if config.has_all_files() { Self::Failure } else { Self::Strict }
+    }
 }
 
 pub(super) type Finding = (Severity, Problem);
@@ -86,10 +97,12 @@ pub(super) fn resolved(config: &Config) -> Vec<Finding> {
     }
     for (i, receiver) in config.receivers.iter().enumerate().filter(|(_, r)| !r.used) {
         let mut text = format!("receiver {:?} is not used by any route", receiver.name);
+        let mut severity = Severity::Strict;
         if config.is_detached(receiver) {
+            severity = Severity::of_unreached(config);
             text += ", so its on-call settings page nobody; use the same name in both files";
         }
-        linter.warn_undelivered(&format!("receivers[{i}]"), text);
+        linter.add(severity, &format!("receivers[{i}]"), text);
     }
     linter.services(config);
     linter.phones(config);
@@ -112,6 +125,8 @@ fn matches_every_alert(matcher: &Matcher) -> String {
 /// Warnings about services that will not deliver notifications, or not to the expected place.
 const CONNECTORS: &str = "Microsoft has retired Teams connectors, so no message is delivered; \
              create a workflow in Teams and use its URL in msteamsv2_configs";
+const WORKFLOWS: &str = "Microsoft has retired the logic.azure.com URLs of Teams workflows; unless \
+             this is an Azure Logic App, copy the workflow's new URL from Power Automate";
 const OPSGENIE: &str = "Opsgenie shuts down on 5 April 2027; Jira Service Management accepts the \
              same requests, so set api_url to the URL of its API integration";
 
@@ -141,9 +156,8 @@ impl Linter<'_> {
                 let (list, index) = (integration.kind.list(), integration.index);
                 let path = format!("receivers[{i}].{list}[{index}]");
                 match &integration.kind {
-                    Kind::MsTeams(it) if is_at(it.webhook_url.0.expose(), "office.com") => {
-                        self.warn_undelivered(&path, CONNECTORS.into());
-                    }
+                    Kind::MsTeams(teams) => self.teams(&path, teams.webhook_url.0.expose()),
+                    Kind::MsTeamsV2(teams) => self.teams(&path, teams.webhook_url.0.expose()),
                     Kind::Opsgenie(it) if is_at(&it.api_url.0, "opsgenie.com") => {
                         self.warn(&path, OPSGENIE.into());
                     }
@@ -165,6 +179,14 @@ impl Linter<'_> {
                     _ => {}
                 }
             }
+        }
+    }
+
+    fn teams(&mut self, path: &str, url: &str) {
+        if is_at(url, "office.com") || is_at(url, "office365.com") {
+            self.warn_undelivered(path, CONNECTORS.into());
+        } else if is_at(url, "logic.azure.com") {
+            self.warn(path, WORKFLOWS.into());
         }
     }
 
@@ -302,6 +324,7 @@ pub fn real_repeat_interval(group_interval: Duration, repeat_interval: Duration)
 
 /// Returns whether the host of a URL is `domain` or one of its subdomains.
 fn is_at(url: &str, domain: &str) -> bool {
-    let before = url::host(url).strip_suffix(domain);
+    let host = url::host(url).to_ascii_lowercase();
+    let before = host.strip_suffix(domain);
     before.is_some_and(|before| before.is_empty() || before.ends_with('.'))
 }

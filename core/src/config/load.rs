@@ -121,7 +121,8 @@ impl Loader<'_> {
             problems.iter_mut().for_each(|it| references.conceal(it));
             problems
         })?;
-        let warnings = config.warnings.iter_mut().chain(&mut config.untold);
+        let warnings =
+            config.warnings.iter_mut().chain(&mut config.untold).chain(&mut config.failures);
         warnings
             .filter(|it| !shown.warnings.contains(it))
             .for_each(|it| references.conceal(&mut it.0));
@@ -217,7 +218,10 @@ impl Loader<'_> {
         let ignored = second_document(&main, "a second YAML document is ignored");
         for (severity, problem) in found.into_iter().chain(ignored.map(|it| (Severity::Strict, it)))
         {
-            if severity == Severity::Strict {
+            if severity == Severity::Failure {
+                config.failures.push(Warning(problem.clone()));
+            }
+            if severity != Severity::Advice {
                 config.untold.push(Warning(problem.clone()));
             }
             config.lints.push(Warning(problem));
@@ -263,6 +267,8 @@ impl Loader<'_> {
         config.untold = context.untold.into_inner();
         config.warnings.append(&mut extensions.warnings);
         config.untold.append(&mut extensions.missed);
+        config.failures = context.failures.into_inner();
+        config.failures.append(&mut extensions.failures);
         extensions
             .document
             .inspect(|it| extensions::graft(&mut root, it, |name| config.receiver(name).is_some()));

@@ -100,6 +100,7 @@ pub(super) fn resolve(
         event_recorder: file.event_recorder.clone(),
         warnings: checks.warnings,
         untold: Vec::new(),
+        failures: Vec::new(),
         broken_templates: 0,
         document: None,
         replies: super::replies::ReplySettings::of(&options),

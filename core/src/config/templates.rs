@@ -13,6 +13,7 @@ use super::{
     lint::is_phone,
     location::{find, find_texts},
     source::file_problem,
+    walk::Schema,
 };
 use crate::{
     client::http::{Auth, TlsConfig},
@@ -129,9 +130,15 @@ impl Config {
                     let hint = if renderer.lacks_template(&defect) { &unmatched_hint } else { "" };
                     let text = describe_failure(&receiver.name, integration, &defect, hint);
                     let text = self.expanded.hide(&text);
+                    let list = Schema::shared().key("receiver", integration.kind.list());
+                    let fails_check = defect.is_certain
+                        && defect.role == Role::Needed
+                        && hint.is_empty()
+                        && list.is_some_and(|list| list.is_campana_only);
                     for (path, node) in locations(document.as_deref(), &path, &defect) {
                         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
                         let warning = Warning(Problem { line, column, path, text: text.clone() });
+                        self.failures.extend(fails_check.then(|| warning.clone()));
                         if defect.is_certain {
                             self.untold.push(warning.clone());
                         }

@@ -23,6 +23,7 @@ use self::regroup::Regrouping;
 pub(super) use self::regroup::{PostponedAlerts, Progress};
 use super::{Output, ReloadDryRun, Work, effects::Effects};
 use crate::{
+    access::TokenError,
     cli::{Capability, Settings},
     config::{Config, ConfigError, RequiredFiles, TemplateFile, join_extensions},
     event::Event,
@@ -323,7 +324,7 @@ impl Reloader {
                 let paths = config.secret_files();
                 self.check_secrets(*config, paths, fx)
             }
-            Err(error) => Loading::Failed(error),
+            Err(errors) => Loading::Failed(TokenError::join(&errors)),
         }
     }
 

@@ -4,10 +4,13 @@ use std::io::{self, IsTerminal as _, Read as _};
 
 use campana_core::{
     cli::Settings,
-    config::{Config, RequiredFiles, Rollback},
+    config::{Config, Rollback},
     engine::load_config,
 };
-use campana_host::{files, trust, validate};
+use campana_host::{
+    files,
+    validate::{self, Refusal, Subject},
+};
 
 use crate::{
     configuration::{self, EXPAND_ENV},
@@ -17,6 +20,11 @@ use crate::{
 
 /// The file name that is used for standard input.
 const STDIN: &str = "/dev/stdin";
+
+/// The beginnings of the failures with which a reload still succeeds. The `reload` script of the
+/// Debian package looks for them.
+const ONLY_WARNS: &str = "a server loads these files, but does not notify as intended";
+const ONLY_AT_START: &str = "a server does not start with these listener settings";
 
 /// Checks files, or standard input.
 pub(crate) fn check(session: &Session) -> Result<(), Failure> {
@@ -36,14 +44,19 @@ pub(crate) fn check(session: &Session) -> Result<(), Failure> {
     }
     let mut failed = 0;
     for file in &files {
-        let mut check = Check { session, file, summary: String::new(), failures: String::new() };
+        let mut check = Check {
+            session,
+            file,
+            summary: String::new(),
+            failures: String::new(),
+            has_one_verdict: session.switch("alertmanager") || session.switch("strict"),
+        };
         if let Err(error) = check.run(&settings.clone().with_config_file(file)) {
             check.fail(&error);
         }
-        let Check { mut summary, failures, .. } = check;
+        let Check { mut summary, failures, has_one_verdict, .. } = check;
         failed += u32::from(!failures.is_empty());
-        // amtool's output, which is kept, has one verdict for the file and one for its templates.
-        if !failures.is_empty() && (session.switch("alertmanager") || session.switch("strict")) {
+        if !failures.is_empty() && has_one_verdict {
             summary.clear();
         }
         print(&format!("Checking '{file}'{summary}{failures}\n"))?;
@@ -58,6 +71,9 @@ struct Check<'a> {
     /// The output of the steps that have passed.
     summary: String,
     failures: String,
+    /// Whether a failure replaces the summary. amtool's output, which is kept for its own checks,
+    /// has one verdict for the file and one for its templates.
+    has_one_verdict: bool,
 }
 
 impl Check<'_> {
@@ -73,6 +89,7 @@ impl Check<'_> {
         if !config.template_globs.is_empty() {
             self.summary += "  SUCCESS\n";
         }
+        self.has_one_verdict = true;
         if session.switch("alertmanager") {
             let version = session.text("rollback-version");
             let minor = version.trim_start_matches("0.").parse();
@@ -106,21 +123,25 @@ impl Check<'_> {
         }
     }
 
-    /// Checks each file without which a server does not start. Only a strict check fails, because
-    /// amtool passes on a host that lacks them.
+    /// Checks each file without which a server does not start. One that is absent or unreadable
+    /// fails only a strict check, because the server's host may have it.
     fn check_required_files(&mut self, config: &mut Config, settings: &Settings) {
-        let tokens = config.load_credentials(settings.web_config_file().as_deref(), files::read);
-        let (needs, none) = (config.needs(), RequiredFiles::default);
-        let tls = needs.tls.into_iter().map(|it| RequiredFiles { tls: vec![it], ..none() });
-        let files = needs.files.into_iter().map(|it| RequiredFiles { files: vec![it], ..none() });
-        let errors =
-            tls.chain(files).filter_map(|it| trust::check_and_read_files(&it, |_| ()).err());
-        let errors = errors.map(|it| config.locate_file_error(self.file, &it));
-        for error in
-            errors.chain(tokens.err()).chain(validate::listener_files(settings)).collect::<Vec<_>>()
-        {
-            let text = format!("{error}; a server with these files does not start");
-            if self.session.switch("strict") { self.fail(&text) } else { self.session.warn(text) }
+        for Refusal { subject, error, is_certain } in validate::refusals(config, settings) {
+            let text = match subject {
+                Subject::Client => {
+                    let error = config.locate_file_error(self.file, &error);
+                    format!("{error}; a server with these files does not start")
+                }
+                Subject::Token => format!("{error}; a server with these files does not start"),
+                Subject::Listener => format!("{ONLY_AT_START}: {error}"),
+            };
+            // amtool does not read the files of receivers.
+            let passes_amtool = subject == Subject::Client && self.session.is_amtool();
+            if self.session.switch("strict") || is_certain && !passes_amtool {
+                self.fail(&text);
+            } else {
+                self.session.warn(text);
+            }
         }
     }
 
@@ -130,6 +151,10 @@ impl Check<'_> {
             let why = "some notifications will not be sent, or not as configured";
             self.fail(&format!("{why}:\n{}", config.missed_notifications_text(file)));
             config.warnings.retain(|it| !config.untold.contains(it));
+        } else if !config.failures.is_empty() {
+            let lines = config.failures.iter().map(|failure| config.warning_text(file, failure));
+            self.fail(&format!("{ONLY_WARNS}:\n{}", Vec::from_iter(lines).join("\n")));
+            config.warnings.retain(|warning| !config.failures.contains(warning));
         }
         let is_gossip_open = session.optional("cluster.listen-address").is_some()
             && session.optional("cluster.tls-config").is_none();

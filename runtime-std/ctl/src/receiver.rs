@@ -13,6 +13,7 @@ use std::{
 
 use campana_core::{
     api,
+    client::http::Auth,
     config::Config,
     label::Labels,
     on_call::Overrides,
@@ -37,6 +38,10 @@ const CONCURRENCY: usize = 2;
 
 /// The name of an integration that is not known.
 const UNKNOWN: &str = "*";
+
+/// Why a receiver is not tested offline. Only a server stores the token that replaces a used one.
+const SPENDS_REFRESH_TOKEN: &str = "cannot test this receiver without a server, because that could \
+    invalidate its OAuth2 refresh token; start the server, and test it without --config.file";
 
 #[derive(Deserialize)]
 struct Name {
@@ -223,9 +228,14 @@ impl Tester {
             Self::Server(client) => return test_on_server(client, name, labels),
             Self::Local(config) => config,
         };
-        if config.receiver(name).is_none() {
+        let Some(receiver) = config.receiver(name) else {
             let known = self.receivers()?.join(", ");
             return Err(format!("no such receiver: {name:?}; defined receivers: {known}"));
+        };
+        if receiver.integrations.iter().any(|integration| {
+            matches!(&integration.http.auth, Auth::OAuth2(oauth2) if oauth2.refresh_token.is_some())
+        }) {
+            return Ok(vec![IntegrationTestReport::unknown(SPENDS_REFRESH_TOKEN.to_owned())]);
         }
         let pairs: Option<Vec<(&str, &str)>> =
             labels.iter().map(|label| label.split_once('=')).collect();

@@ -725,7 +725,7 @@ const WHAT_IF: Command = Command {
            was active and with the new one. Nothing is sent. The output starts with the most \
            serious change, followed by the period that the history covers, the notifications of \
            each receiver, and each difference with its cause.\n\n--fail-if also fails if it \
-           cannot check: if the history has no alert, or covers less than half of an explicit \
+           cannot check: if the history has no alert, or covers less than half of \
            --since.",
     examples: &[
         ("what-if new.yml --since=7d", "the last week under another configuration"),

@@ -96,8 +96,9 @@ fn obstacle(
         None
     } else if let Some(why) = report.unknown_heartbeats.first() {
         Some(format!("{why}; {HINT}"))
-    } else if session.given("since").is_some() && report.recorded < requested / 2 {
-        Some(format!("history covers less than half of --since; {HINT}"))
+    } else if report.recorded < requested / 2 {
+        let since = session.text("since");
+        Some(format!("history covers less than half of --since={since}; shorten it, or {HINT}"))
     } else {
         (!history.problems.is_empty()).then(|| format!("a history file is damaged; {HINT}"))
     }

@@ -1,6 +1,7 @@
 //! The active access rules, shared by the event loop and the threads that serve requests.
 
 use std::{
+    fs,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError, RwLock,
         atomic::{
@@ -12,7 +13,7 @@ use std::{
 };
 
 use campana_core::{
-    access::{Actor, Peer, RefusalLimit, Rules},
+    access::{Actor, Peer, RefusalLimit, Rules, TokenError},
     api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site},
     engine::Input,
     event::Event,
@@ -53,7 +54,7 @@ impl ActiveRules {
 struct TokenCheck {
     at: Instant,
     /// The errors of that check, which have been logged.
-    errors: Vec<String>,
+    errors: Vec<TokenError>,
 }
 
 /// The result of authenticating a request.
@@ -105,17 +106,28 @@ impl AccessControl {
             && self.due_token_check().is_some()
     }
 
-    /// Reads the token files again; may block. An unusable file keeps its previous token.
+    /// Reads the token files again; may block. A deleted file revokes its token. Any other
+    /// unusable file keeps it, because it may be half written.
     pub fn reload_tokens(&self) {
         let (Some(mut check), Some(old)) = (self.due_token_check(), self.rules()) else { return };
         let mut new = Rules::clone(&old);
         let errors = new.read_tokens(files::read);
-        for err in errors.iter().filter(|it| !check.errors.contains(it)) {
-            self.log.write(&Event::TokenReloadFailed { err: err.clone() });
+        if new != *old {
+            self.log.write(&Event::TokenRotated {});
+        }
+        for error in &errors {
+            let event = if matches!(fs::exists(&error.file), Ok(false)) {
+                new.revoke_token(&error.file);
+                Event::TokenRevoked { file: error.file.clone() }
+            } else {
+                Event::TokenReloadFailed { err: error.text.clone() }
+            };
+            if !check.errors.contains(error) {
+                self.log.write(&event);
+            }
         }
         *check = TokenCheck { at: Instant::now(), errors };
         if new != *old {
-            self.log.write(&Event::TokenRotated {});
             let mut active = self.rules.write().unwrap_or_else(PoisonError::into_inner);
             // A reload may have replaced the rules meanwhile.
             if let Some(active) = active.as_mut().filter(|it| Arc::ptr_eq(&it.current, &old)) {

@@ -104,11 +104,15 @@ pub fn open(log: &Log, options: &Settings) -> Result<Option<(Sockets, cluster::S
     Ok(Some((sockets, settings)))
 }
 
+/// Reads the file of `--cluster.tls-config`.
+pub(crate) fn parse_tls(file: &str) -> Result<GossipTls, String> {
+    let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
+    gossip_tls(&files::read(file)?, &Origin { file, directory }).map_err(|e| e.to_string())
+}
+
 /// Reads the file of `--cluster.tls-config` and the files that it references.
 pub(crate) fn read_tls(log: &Log, file: &str) -> Result<Tls, String> {
-    let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
-    let GossipTls { server, client } =
-        gossip_tls(&files::read(file)?, &Origin { file, directory }).map_err(|e| e.to_string())?;
+    let GossipTls { server, client } = parse_tls(file)?;
     server.event().iter().for_each(|event| log.write(event));
     let name = client.server_name.as_deref().filter(|name| !name.is_empty());
     let name = name.map(trust::server_name);

@@ -1,6 +1,7 @@
 //! Loads the configuration from its files, outside of an engine. These functions block.
 
 use campana_core::{
+    access::TokenError,
     cli::Settings,
     config::{self, Config, TemplateFile},
     engine::load_config,
@@ -48,6 +49,7 @@ pub(crate) fn complete(
     validate::secret_files(&mut config);
     let templates = trust::check_and_read_files(&config.needs(), report)?;
     let mut config = config.complete(&templates).map_err(|e| e.to_string())?;
-    config.load_credentials(settings.web_config_file().as_deref(), files::read)?;
+    let tokens = config.load_credentials(settings.web_config_file().as_deref(), files::read);
+    tokens.map_err(|errors| TokenError::join(&errors))?;
     Ok((config, templates))
 }

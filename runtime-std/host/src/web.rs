@@ -199,7 +199,7 @@ impl WebConfig {
     }
 }
 
-fn parse(file: &str, text: &[u8]) -> Result<Web, String> {
+pub(crate) fn parse(file: &str, text: &[u8]) -> Result<Web, String> {
     let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
     web(text, &Origin { file, directory }).map_err(|e| e.to_string())
 }

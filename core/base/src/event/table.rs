@@ -426,6 +426,8 @@ events! {
     } => Warn, "audit", "User action failed";
     /// The content of a token file changed.
     TokenRotated {} => Info, "access", "Loaded a changed token file";
+    /// A token file was deleted.
+    TokenRevoked { file: String } => Warn, "access", "A token file is gone, so its token is revoked";
     /// A token file changed, and its new content cannot be used.
     TokenReloadFailed { err: String }
         => Error, "access", "Unable to use a changed token file, keeping its previous token";

@@ -60,7 +60,7 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abor
     if !rules.allows_anybody(Permission::Post) {
         let text = "no client has the permission post, so all alerts are refused; grant it to \
                     Prometheus";
-        context.warn_missed_notifications(at, text);
+        context.fail_check(at, text);
     }
     for (token, at) in rules.tokens.iter().zip(&tokens) {
         if rules.any_user.is_empty() && !rules.users.contains_key(&token.user) {

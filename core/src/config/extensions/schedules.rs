@@ -14,6 +14,7 @@ use alloc::{
     vec::Vec,
 };
 
+pub(super) use self::resolve::misplaced_limits;
 use super::{maintenance::IntervalNames, name, text::location};
 use crate::{
     interval::{Location, parse_location},
@@ -35,7 +36,8 @@ const PERSON_NAME_BYTES_MAX: usize = 128;
 pub(super) struct Sections {
     settings: Schedules,
     pub(super) receivers: Vec<(String, SourceLocation)>,
-    intervals: IntervalNames,
+    /// The time intervals in the rotations of each schedule.
+    intervals: BTreeMap<Arc<str>, IntervalNames>,
     /// The people in the rotations of each schedule.
     members: BTreeMap<Arc<str>, Vec<(String, SourceLocation)>>,
     /// The locations of the rotations of each schedule.
@@ -120,7 +122,7 @@ impl Sections {
     ) -> Result<(), Abort> {
         let (mut name, mut zone, mut fallback, mut handoff) = (None, None, None, None);
         let (mut rotations, mut locations, mut members) = (Vec::new(), Vec::new(), Vec::new());
-        let before = at.complaints();
+        let (before, mut intervals) = (at.complaints(), IntervalNames::new());
         at.fields(ScheduleKeys::NAMES, |key, at| {
             match key {
                 "name" => name = name::read(&at, "schedule", names)?,
@@ -129,7 +131,7 @@ impl Sections {
                 "handoff_via" => handoff = at.text().map(|it| (Arc::from(it), location(&at))),
                 _ => {
                     at.items(|_, at| {
-                        rotations.extend(rotation::read(&at, &mut members, &mut self.intervals)?);
+                        rotations.extend(rotation::read(&at, &mut members, &mut intervals)?);
                         locations.push(location(&at));
                         Ok(())
                     })?;
@@ -155,6 +157,7 @@ impl Sections {
         let (handoff_via, handoff_at) = handoff.unzip();
         self.handoffs.extend(handoff_at.map(|it| (name.clone(), it)));
         self.members.insert(name.clone(), members);
+        self.intervals.insert(name.clone(), intervals);
         self.rotations.insert(name.clone(), locations);
         let schedule = OnCallSchedule {
             name: name.clone(),

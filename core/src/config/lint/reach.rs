@@ -25,7 +25,7 @@ pub(super) fn check(config: &Config, place: &Place<'_>, node: &Node) -> Option<(
         }
         _ => None,
     };
-    Some((Severity::Strict, text?))
+    Some((Severity::of_unreached(config), text?))
 }
 
 fn heartbeat(config: &Config, heartbeat: &Heartbeat) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String, vec::Vec};
 
-use super::{Finding, Severity, dash, logic, reach};
+use super::{Finding, Severity, dash, logic, reach, sender};
 use crate::{
     config::{
         Config,
@@ -27,6 +27,7 @@ impl SettingsLinter<'_> {
         let found = match (&node.value, place.type_name) {
             (Value::List(items), "list of matcher") => self.matchers(place, items),
             (Value::List(items), _) => return dash::find(self.schema, place, items),
+            (Value::Map(_), "twilio_config") => sender::check(node),
             (Value::Map(_), _) => reach::check(self.config, place, node),
             (Value::Scalar(it), "matcher") => {
                 self.quoted_matcher(&it.text).or_else(|| self.missing_comma(&it.text))
@@ -60,7 +61,8 @@ impl SettingsLinter<'_> {
                  alternatives as name=~\"a|b\"",
                 place.section.replace('_', " ")
             );
-            return Some((Severity::Strict, text));
+            let pages = place.section == "escalation";
+            return Some((if pages { Severity::Failure } else { Severity::Strict }, text));
         }
         let always = all.iter().find(|it| logic::is_always(it))?;
         Some((Severity::Advice, super::matches_every_alert(always)))
@@ -102,7 +104,7 @@ impl SettingsLinter<'_> {
         let text = format!(
             "receiver {name:?} has no integrations, so this {noun} notifies nobody; add one"
         );
-        Some((Severity::Strict, text))
+        Some((Severity::of_unreached(self.config), text))
     }
 
     /// Finds a variable that nothing expands. The message omits the value, which may be a secret.

@@ -15,7 +15,7 @@ use crate::{
         raw::{self, receiver::Receiver, receiver_options::OptionsByName},
     },
     notify::notice,
-    on_call::{OverrideError, Schedules},
+    on_call::{OnCallSchedule, OverrideError, Schedules},
     schema::Warning,
     yaml::{Problem, decode::SourceLocation},
 };
@@ -47,7 +47,7 @@ impl Sections {
                 problems.extend(error.map(|it| at.problem("", it.to_string())));
             }
         }
-        check_intervals(&self.intervals, main, problems);
+        self.intervals.values().for_each(|names| check_intervals(names, main, problems));
         if all.is_empty() {
             return all;
         }
@@ -103,34 +103,59 @@ impl Sections {
         found
     }
 
-    /// Returns the warnings about settings that may not mean what they seem to.
-    pub(in crate::config::extensions) fn advice(
+    /// Returns the warnings about time intervals that are read as UTC, in schedules that are not.
+    pub(in crate::config::extensions) fn zoneless_intervals(
         &self,
+        all: &Schedules,
         main: &raw::File,
-        options: &OptionsByName,
     ) -> Vec<Warning> {
+        let defined = main.mute_time_intervals.iter().chain(&main.time_intervals);
+        let zoneless: BTreeSet<&str> = defined
+            .filter(|interval| interval.specs.iter().any(|spec| spec.location.is_none()))
+            .map(|interval| &*interval.name)
+            .collect();
         let mut found = Vec::new();
-        for (name, at) in &self.intervals {
-            let mut defined = main.mute_time_intervals.iter().chain(&main.time_intervals);
-            if defined.any(|it| it.name == *name && it.specs.iter().any(|it| it.location.is_none()))
-            {
-                let text = format!(
-                    "time interval {name:?} has no location, so it means UTC and not the \
-                     schedule's time zone; add location to it"
-                );
-                found.push(Warning(at.problem("", text)));
-            }
-        }
-        for receiver in main.receivers.iter().filter(|it| it.entries.is_empty()) {
-            let own = options.get(&receiver.name).filter(|it| it.on_call.is_some());
-            if let Some((_, at)) = own.and_then(|it| it.limit.as_ref()) {
-                let text = "limit applies only to a receiver's own integrations; move it to the \
-                            receivers of the people";
-                found.push(Warning(at.problem("", text)));
+        for schedule in all.iter().filter(|schedule| !is_on_utc(schedule)) {
+            for (name, at) in &self.intervals[&schedule.name] {
+                if zoneless.contains(&**name) {
+                    let text = format!(
+                        "time interval {name:?} has no location, so it means UTC and not the \
+                         schedule's time zone; add `location: {}` to each of its periods, or \
+                         `location: UTC` if that is intended",
+                        schedule.location.name()
+                    );
+                    found.push(Warning(at.problem("", text)));
+                }
             }
         }
         found
     }
+}
+
+/// Returns the warnings about a `limit` of a receiver that only selects people.
+pub(in crate::config::extensions) fn misplaced_limits(
+    main: &raw::File,
+    options: &OptionsByName,
+) -> Vec<Warning> {
+    let mut found = Vec::new();
+    for receiver in main.receivers.iter().filter(|receiver| receiver.entries.is_empty()) {
+        let own = options.get(&receiver.name).filter(|own| own.on_call.is_some());
+        if let Some((_, at)) = own.and_then(|own| own.limit.as_ref()) {
+            let text = "limit applies only to a receiver's own integrations; move it to the \
+                        receivers of the people";
+            found.push(Warning(at.problem("", text)));
+        }
+    }
+    found
+}
+
+/// Returns whether a schedule's clock shows UTC in each month of the first year of its rotations.
+fn is_on_utc(schedule: &OnCallSchedule) -> bool {
+    const MONTH_SECONDS: i64 = 30 * 86_400;
+    schedule.rotations.iter().all(|rotation| {
+        let mut times = (0..12).map(|month| rotation.from + month * MONTH_SECONDS);
+        times.all(|time| schedule.location.offset_seconds(time) == 0)
+    })
 }
 
 /// Records that the people of a schedule need a channel.

@@ -64,13 +64,13 @@ fn hidden_from(own: &Rotation, later: &[Rotation]) -> Option<Timestamp> {
 }
 
 impl Sections {
-    /// Adds the warnings. Those about a rotation that never applies are also `missed`.
+    /// Adds the warnings, except those about rotations that never apply, which it returns.
     pub(in crate::config::extensions) fn unused(
         &self,
         roster: Roster<'_>,
         warnings: &mut Vec<Warning>,
-        missed: &mut Vec<Warning>,
-    ) {
+    ) -> Vec<Warning> {
+        let mut hidden = Vec::new();
         for schedule in roster.schedules.iter() {
             let all = &schedule.rotations;
             if matches!(&all[..], [it] if it.during.is_empty() && it.until.is_none()) {
@@ -88,8 +88,7 @@ impl Sections {
                 if people.is_empty() && is_covered {
                     let text = "this rotation never applies, because later ones in the list cover \
                                 all of its time; move it after them, or remove it";
-                    missed.push(Warning(at.problem("", text)));
-                    warnings.push(Warning(at.problem("", text)));
+                    hidden.push(Warning(at.problem("", text)));
                 } else if let Some(from) = hidden_from(own, later) {
                     write_seconds(&mut time, Stamp::utc(from));
                     let text = format!(
@@ -112,5 +111,6 @@ impl Sections {
                 }
             }
         }
+        hidden
     }
 }
