@@ -380,6 +380,10 @@ pub struct LoadOptions {
     pub retention: Duration,
 }
 
+/// The label of the sample alerts of `campanactl demo`. Only a server with the
+/// [built-in](built_in) configuration takes them, and only such a server restores them.
+pub const DEMO_LABEL: (&str, &str) = ("source", "campanactl-demo");
+
 /// The name of the configuration in messages when the server was given no file.
 pub const EMBEDDED: &str = "(embedded default configuration)";
 

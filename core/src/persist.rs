@@ -24,6 +24,7 @@ mod garbage;
 mod import;
 pub(crate) mod journal;
 pub(crate) mod lazy_file;
+mod merge;
 mod record;
 mod recover;
 mod replay;
@@ -39,9 +40,10 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     directory::{DataFile, Recovery, Step},
-    import::{Exported, export},
+    import::{Exported, NFLOG, SILENCES, export, export_checkpoint},
     journal::{AckCondition, Append, Journal, Sync, Urgency, generation_of},
     lazy_file::{LazyFile, ReadError},
+    merge::AlertmanagerFiles,
     record::{GroupMark, GroupState, Record, Refreshed},
     recover::{is_state, recover, recover_lazily},
     schedule::{Round, Schedule},

@@ -103,6 +103,8 @@ macro_rules! table {
             pub(crate) capabilities: Vec<Capability>,
             /// Whether the feature `muted-alerts-in-nflog` was requested.
             pub(crate) wants_muted_in_nflog: bool,
+            /// Whether the command line has any `--cluster.*` flag.
+            pub(crate) has_cluster_flags: bool,
         }
 
         impl Settings {
@@ -117,6 +119,7 @@ macro_rules! table {
                     local_zone: LocalZone::default(),
                     capabilities: Vec::new(),
                     wants_muted_in_nflog: false,
+                    has_cluster_flags: false,
                 }
             }
 
@@ -137,7 +140,8 @@ table! {
         "",
         set!(config_file, parsers::config_file),
         Unrecorded,
-        "Configuration file.",
+        "Configuration file. Default: alertmanager.yml, if the working directory has it. Without a \
+         file, notifications are only logged.",
     )
     .of("FILE"),
     @extensions_file: Option<String> = flag(
@@ -463,7 +467,8 @@ table! {
         CLUSTER_ADDRESS,
         set!(cluster.listen_address, Value::optional),
         Unrecorded,
-        "Address to gossip on. Empty: no clustering.",
+        "Address to gossip on. Empty: no clustering. A server with web authentication or access \
+         rules gossips only if it has any --cluster.* flag.",
     ),
     flag(
         "cluster.advertise-address",

@@ -105,6 +105,7 @@ impl Default for Settings {
 /// Calls the setter of every flag, with the given value or the default.
 fn settings(program: &str, given: &FlagValues) -> Result<Settings, ValueError> {
     let mut settings = Settings::blank(program);
+    settings.has_cluster_flags = given.keys().any(|name| name.starts_with("cluster."));
     for row in flags::in_parse_order() {
         (row.set)(&mut settings, Value::new(program, &row.flag, given))?;
     }

@@ -152,6 +152,19 @@ impl Settings {
         Self { local_zone, ..self }
     }
 
+    /// Returns whether clustering is on only because that is the default: no `--cluster.*` flag
+    /// was given.
+    pub const fn is_clustered_by_default(&self) -> bool {
+        !self.has_cluster_flags && self.cluster.listen_address.is_some()
+    }
+
+    /// Turns clustering off.
+    #[must_use]
+    pub fn without_cluster(mut self) -> Self {
+        self.cluster.listen_address = None;
+        self
+    }
+
     /// Returns the values of the `--cluster.*` flags.
     pub const fn cluster(&self) -> &Cluster {
         &self.cluster

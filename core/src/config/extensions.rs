@@ -63,8 +63,6 @@ pub struct Extensions {
     pub(super) access: Option<Arc<Rules>>,
     /// Whether the configuration before the last reload had access rules, and this one has none.
     pub(crate) has_lost_access_rules: bool,
-    /// Whether the file has any setting.
-    pub(super) has_settings: bool,
     /// The optional entries that are skipped, because their receivers do not exist.
     pub(crate) skipped: Vec<String>,
     /// The escalations and `on_call` keys, by receiver.
@@ -193,7 +191,6 @@ pub(super) fn read(
         problems
     })?;
     file.settings.file = Some(name.into());
-    file.settings.has_settings = file.document.as_ref().is_some_and(hold::has_values);
     file.settings.access.iter_mut().for_each(|it| Arc::make_mut(it).file = name.into());
     file.settings.receiver_starts = file.document.iter().flat_map(receivers::starts).collect();
     for Warning(problem) in
@@ -253,6 +250,20 @@ fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
 }
 
 impl File {
+    /// Returns the error for a file without settings, such as a failed generator leaves behind.
+    /// Loading it would end paging and access control. `{}` says that this is intended.
+    pub(super) fn check_not_empty(&self) -> Result<(), Problem> {
+        let is_meant = |root: &Node| matches!(&root.value, Value::Map(all) if all.is_empty());
+        if self.document.as_ref().is_some_and(|root| hold::has_values(root) || is_meant(root)) {
+            return Ok(());
+        }
+        let text = "the extensions file is empty; restore it, or write {} if it is meant to have no \
+                    settings";
+        let mut problem = file_problem(text.into());
+        tag_as_extensions_file(&mut problem.line);
+        Err(problem)
+    }
+
     /// Notes which of its receivers the main file has, and the keys that they set there.
     pub(super) fn compare(&mut self, main: &Node) {
         self.receivers.iter_mut().for_each(|it| it.compare(main));
@@ -350,10 +361,11 @@ impl File {
         let Some(Value::Map(entries)) = self.document.as_ref().map(|it| &it.value) else {
             return String::new();
         };
-        let others = entries.iter().filter_map(|(key, value)| {
-            let key = key.text().filter(|key| !matches!(*key, "receivers" | "access"))?;
-            Some((Key::text(key), Out::from(value)))
-        });
+        let others =
+            entries.iter().filter(|(_, value)| !value.is_null()).filter_map(|(key, value)| {
+                let key = key.text().filter(|key| !matches!(*key, "receivers" | "access"))?;
+                Some((Key::text(key), Out::from(value)))
+            });
         let receivers =
             (!receivers.is_empty()).then(|| (Key::text("receivers"), Out::List(receivers)));
         Out::Map(receivers.into_iter().chain(others).collect()).emit()

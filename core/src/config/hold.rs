@@ -1,7 +1,7 @@
 //! The changes that `--config.auto-reload` holds back until somebody reloads by hand.
 //!
-//! A file without settings and a file that is cut off are valid, and a generator leaves them behind
-//! when it fails. Loading them would remove schedules, templates or access rules without an error.
+//! An empty template file and a file that is cut off are valid, and a generator leaves them behind
+//! when it fails. Loading them would remove templates or access rules without an error.
 
 use alloc::{format, string::String};
 
@@ -14,15 +14,13 @@ const REMEDY_UNDER_RULES: &str = "run campanactl reload as an authenticated user
 impl Config {
     /// Returns why this configuration must not replace `active` automatically, with the remedy.
     pub(crate) fn needs_confirmation(&self, active: &Self) -> Option<String> {
-        let lost_settings = active.extensions.has_settings && !self.extensions.has_settings;
-        let extensions = self.extensions.file.as_deref().filter(|_| lost_settings);
         let template = self.template_files.iter().find_map(|(path, has_any)| {
             (!has_any && active.template_files.get(path) == Some(&true)).then_some(&**path)
         });
         let mut removed =
             active.template_files.keys().filter(|it| !self.template_files.contains_key(*it));
         let needed = removed.next().filter(|_| self.broken_templates > active.broken_templates);
-        let (file, problem) = match (extensions.or(template), needed, active.access_rules()) {
+        let (file, problem) = match (template, needed, active.access_rules()) {
             (Some(file), ..) => (file, "has become empty"),
             (None, Some(file), _) => (&**file, "is gone, and a receiver lacks a template"),
             (None, None, Some(rules)) if self.access_rules().is_none() => {

@@ -55,8 +55,11 @@ pub(crate) fn load_with(
         ConfigError { file: file.to_owned(), problems }
     };
     let texts = extensions::split(text).map_err(|it| error(origin.file, &[], [it].into()))?;
-    let loader =
-        Loader { texts, origin, rules, schema: Schema::shared(), references: RefCell::default() };
+    // Earlier versions have accepted an empty file, and have recorded and reported it.
+    let accepts_empty = warnings == Warnings::Skip
+        || texts.extensions.as_ref().is_some_and(|(name, _)| name == extensions::SERVER_EXTENSIONS);
+    let (schema, references) = (Schema::shared(), RefCell::default());
+    let loader = Loader { texts, origin, rules, schema, references, accepts_empty };
     let has_references = memchr::memmem::find(text, expand::OPENING.as_bytes()).is_some();
     let read = loader.read_expanded(if has_references { expansion } else { Expansion::Off });
     let mut config = read.map_err(|mut problems| {
@@ -91,6 +94,8 @@ struct Loader<'a> {
     rules: &'a LoadOptions,
     schema: &'static Schema,
     references: RefCell<References>,
+    /// Whether the extensions may be empty, because they do not come from a file.
+    accepts_empty: bool,
 }
 
 impl Loader<'_> {
@@ -139,8 +144,12 @@ impl Loader<'_> {
             };
             let prepare = |root: &mut Node| self.prepare(root, EXTENSIONS, expansion);
             let read = |bytes: &[u8]| extensions::read(name, bytes, self.rules.mode, prepare);
+            let file = read(bytes)?;
+            if !self.accepts_empty {
+                file.check_not_empty().map_err(|problem| Vec::from([problem]))?;
+            }
             // A name with an invisible character fails only when it is resolved.
-            self.parse(main, read(bytes)?, expansion).map_err(|mut problems| {
+            self.parse(main, file, expansion).map_err(|mut problems| {
                 let mut own =
                     Vec::from_iter(problems.extract_if(.., extensions::take_extensions_file_tag));
                 invisible::explain(&decode(bytes).unwrap_or_default(), &mut own, |text| {

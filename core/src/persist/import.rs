@@ -1,27 +1,28 @@
 //! Alertmanager's files: `silences` and `nflog`, lists of protobuf messages, each with its length.
 //!
-//! They are imported on the first start in a directory that has them, and are left unchanged.
-//! [`export`] writes them for a migration back to Alertmanager.
+//! They are imported on the first start in a directory that has them, and [merged](super::merge) at
+//! later ones. [`export`] writes them for a migration back to Alertmanager.
 
 use alloc::{format, vec::Vec};
 use core::time::Duration;
 
 use super::{
-    CHECKPOINT_FILE, Saved,
+    CHECKPOINT_FILE, HEADER, Saved,
     directory::{DataFile, Recovery, Step},
     encode,
     error::{ImportError, RecoveryError},
 };
 use crate::{
+    alert::Alert,
     event::{Event, Part},
     nflog, silence,
     wire::mesh,
 };
 
 /// Alertmanager's file of silences.
-const SILENCES: &str = "silences";
+pub const SILENCES: &str = "silences";
 /// Alertmanager's file of the notification log.
-const NFLOG: &str = "nflog";
+pub const NFLOG: &str = "nflog";
 
 /// Returns whether a file is one of Alertmanager's.
 pub(super) fn is_alertmanager_file(name: &str) -> bool {
@@ -63,7 +64,7 @@ pub(super) fn import(files: &[DataFile], repair: bool) -> Result<Recovery, Recov
     }
     let mut steps = Vec::new();
     if !files.is_empty() {
-        // From now on the data directory is campana's, and the files are not read again.
+        // From now on, only later changes of the files count.
         let bytes = encode(&saved);
         steps.push(Step::Write(DataFile { name: CHECKPOINT_FILE.into(), bytes }));
     }
@@ -91,9 +92,23 @@ pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
     ]
 }
 
+/// As [`export`], for the state in a checkpoint that this version has just encoded.
+pub fn export_checkpoint(checkpoint: &[u8], retention: Duration) -> [Exported; 2] {
+    let decode = || -> Result<Saved, postcard::Error> {
+        // The alerts come first and are most of the state, so they are not kept in memory.
+        let (alerts, mut rest) = postcard::take_from_bytes::<usize>(&checkpoint[HEADER..])?;
+        for _ in 0..alerts {
+            (_, rest) = postcard::take_from_bytes::<Alert>(rest)?;
+        }
+        let (silences, nflog) = postcard::from_bytes(rest)?;
+        Ok(Saved { silences, nflog, ..Saved::default() })
+    };
+    export(&decode().expect("a checkpoint begins with the fields of `Saved`"), retention)
+}
+
 /// Decodes silences. Returns the valid ones, the errors of rejected ones, and the file's first
 /// decoding error.
-fn silences(
+pub(super) fn silences(
     bytes: &[u8],
 ) -> (Vec<silence::Silence>, Vec<silence::wire::InvalidRecord>, Option<ImportError>) {
     let records = mesh::silence_records(bytes).map(|record| record.map_err(ImportError::Encoding));
@@ -109,7 +124,7 @@ fn silences(
     (good, refused, damage)
 }
 
-fn entries(bytes: &[u8]) -> (Vec<(nflog::Key, nflog::Entry)>, Option<ImportError>) {
+pub(super) fn entries(bytes: &[u8]) -> (Vec<(nflog::Key, nflog::Entry)>, Option<ImportError>) {
     collect(mesh::nflog_records(bytes).map(|record| {
         let record = record.map_err(ImportError::Encoding)?;
         nflog::wire::from_wire(record).map_err(ImportError::Entry)

@@ -6,7 +6,10 @@ mod samples;
 
 use std::{thread, time::Duration};
 
-use campana_core::time::{Stamp, Timestamp};
+use campana_core::{
+    config::DEMO_LABEL,
+    time::{Stamp, Timestamp},
+};
 
 use crate::{
     ack::{self, NewAcknowledgement},
@@ -23,7 +26,7 @@ use crate::{
 
 /// The label of every sample alert. The silence and the acknowledgement match it, so that they
 /// never cover a real alert.
-const MARKER: (&str, &str) = ("source", "campanactl-demo");
+const MARKER: (&str, &str) = DEMO_LABEL;
 
 const AUTHOR: &str = "demo";
 
@@ -67,8 +70,7 @@ The critical ones escalate through a rotation, and history has a resolved incide
   On-call   {url}/on-call
   History   {url}/history
 
-Notifications go only to the server's log. The alerts survive a restart, so end the demo
-before you configure real receivers:
+Notifications go only to the server's log. To end the demo:
 
   {program} demo --stop{flag}
 "

@@ -202,7 +202,7 @@ mod tests {
             let root = std::env::temp_dir().join(format!("campana-{name}-{}", std::process::id()));
             fs::create_dir_all(&root).unwrap();
             fs::write(root.join("main"), MAIN).unwrap();
-            fs::write(root.join("more"), "# nothing\n").unwrap();
+            fs::write(root.join("more"), "{}\n").unwrap();
             let words = [
                 "campana".to_owned(),
                 format!("--config.file={}/main", root.display()),
@@ -264,7 +264,7 @@ mod tests {
             files.1.poll(|| fs::write(&path, "# later").unwrap())
         });
         assert_eq!(outcomes, [Unchanged, Unsettled(path.display().to_string()), Unchanged]);
-        assert_eq!(files.write("more", "# nothing\n"), [Reload, Unchanged]);
+        assert_eq!(files.write("more", "{}\n"), [Reload, Unchanged]);
     }
 
     #[test]

@@ -13,7 +13,9 @@ use campana_core::{
         Engine, Execute, Input, Output, Request, RequestResult, Response, Snapshot, Work,
         WorkResult,
     },
+    event::Event,
     id::{CallId, ResolveId, SendId, StreamId},
+    persist::CHECKPOINT_FILE,
     time::Instant,
 };
 
@@ -25,6 +27,7 @@ use crate::{
     lanes::Lanes,
     log::Log,
     memory::{self, Consolidator},
+    rollback,
     storage::Writer,
     unwind::run_work,
     validate, worker,
@@ -173,6 +176,7 @@ impl<'a, B: Backend> EventLoop<'a, B> {
             pending,
             stopped_at,
             replaceable_journal,
+            retention: *engine.settings().data_retention(),
         };
         let now = resources.clock.now();
         let deadline = engine.turn(now, next_input, &mut executor);
@@ -250,6 +254,8 @@ struct OutputExecutor<'a, B: Backend> {
     pending: &'a RefCell<Pending<B>>,
     stopped_at: &'a mut Option<std::time::Instant>,
     replaceable_journal: Option<u64>,
+    /// The value of `--data.retention`.
+    retention: Duration,
 }
 
 impl<B: Backend> Execute for OutputExecutor<'_, B> {
@@ -284,7 +290,7 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             Output::Record(id, path, bytes) => {
                 let volume = journal.volume().clone();
                 backend.spawn_disk_io(move || {
-                    let result = files::record(path.as_deref(), &bytes);
+                    let result = files::record(path.as_deref(), &bytes, volume.directory());
                     volume.on_written(bytes.len(), result.is_ok());
                     Input::Recorded(id, result)
                 });
@@ -303,8 +309,15 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             Output::Save(id, name, bytes) => {
                 let (volume, replaceable, log) =
                     (journal.volume().clone(), self.replaceable_journal, *log);
+                let retention = self.retention;
                 backend.spawn_disk_io(move || {
-                    Input::Saved(id, volume.save(name, &bytes, replaceable, log))
+                    let result = volume.save(name, &bytes, replaceable, log);
+                    if name == CHECKPOINT_FILE
+                        && let Err(err) = rollback::update(volume.directory(), &bytes, retention)
+                    {
+                        log.write(&Event::AlertmanagerFilesStale { err });
+                    }
+                    Input::Saved(id, result)
                 });
             }
             Output::Send(id, exchange, at) => {

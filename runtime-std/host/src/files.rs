@@ -18,6 +18,8 @@ use campana_core::{
     wire::text,
 };
 
+use crate::modes;
+
 /// Maximum bytes of a file that a receiver or the configuration references; a larger file is an
 /// error. Fits the largest configuration.
 const FILE_BYTES_MAX: usize = CONFIG_BYTES_MAX;
@@ -153,17 +155,18 @@ fn paths(pattern: &str) -> Result<Vec<String>, glob::BadPattern> {
 const SYNC_BYTES: usize = 2 << 20;
 
 /// Appends to a file, creating it if necessary, or to standard output. A partial write to a file is
-/// rolled back.
-pub fn record(path: Option<&str>, bytes: &[u8]) -> Result<(), String> {
+/// rolled back. A new file in `data_directory` gives others no access.
+pub fn record(path: Option<&str>, bytes: &[u8], data_directory: &Path) -> Result<(), String> {
     let Some(path) = path else {
         let mut out = io::stdout().lock();
         return out.write_all(bytes).and_then(|()| out.flush()).map_err(|e| format!("write: {e}"));
     };
+    let is_data = Path::new(path).starts_with(data_directory);
     let mut options = OpenOptions::new();
     let mut file = options
         .append(true)
         .create(true)
-        .mode(0o644)
+        .mode(if is_data { modes::FILE } else { modes::SHARED_FILE })
         .open(path)
         .map_err(|e| format!("open {path}: {e}"))?;
     let length = file.metadata().map(|it| it.len());
@@ -192,13 +195,10 @@ pub fn save(directory: &str, name: &str, bytes: &[u8]) -> Result<(), String> {
 }
 
 fn replace(directory: &Path, temporary: &Path, name: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut file = if name.ends_with(TOKENS_FILE) {
-        // A leftover would keep its mode, and may be open elsewhere.
-        fs::remove_file(temporary).ok();
-        OpenOptions::new().write(true).create_new(true).mode(0o600).open(temporary)?
-    } else {
-        File::create(temporary)?
-    };
+    let mode = if name.ends_with(TOKENS_FILE) { 0o600 } else { modes::FILE };
+    // A leftover would keep its mode, and may be open elsewhere.
+    fs::remove_file(temporary).ok();
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(temporary)?;
     for (number, chunk) in bytes.chunks(SYNC_BYTES).enumerate() {
         if number > 0 {
             file.sync_data()?;

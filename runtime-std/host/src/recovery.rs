@@ -8,43 +8,23 @@ use std::{
 
 use campana_core::{
     cli::Settings,
-    event::{Event, Part},
     persist::{self, LazyFile, Recovery},
 };
 
-use crate::lazy_files;
+use crate::{lazy_files, rollback};
 
 /// Recovers the state. The error names the file and the remedy.
 pub(crate) fn recover(settings: &Settings) -> Result<Recovery, String> {
     let directory = settings.storage_path().trim_end_matches('/');
     let files = list(Path::new(directory))?;
-    persist::recover_lazily(
+    let mut recovery = persist::recover_lazily(
         &files,
         *settings.storage_repair(),
         Some(*settings.alerts_gc_interval()),
     )
-    .map_err(|text| format!("{directory}/{text}"))
-}
-
-/// Reports the files that Alertmanager may have written since campana last used a data directory.
-/// Only the first start imports them.
-pub(crate) fn skipped_imports(directory: &Path) -> Vec<Event> {
-    const FILES: [(&str, Part); 2] = [("silences", Part::Silences), ("nflog", Part::Nflog)];
-    let modified = |name: &str| {
-        fs::metadata(directory.join(name)).ok().filter(|it| it.len() > 0)?.modified().ok()
-    };
-    let entries = fs::read_dir(directory).into_iter().flatten();
-    let names = entries.filter_map(|it| it.ok()?.file_name().into_string().ok());
-    let own = names.filter(|name| persist::is_state(name) && FILES.iter().all(|it| it.0 != name));
-    let Some(last_used) = own.filter_map(|it| modified(&it)).max() else { return Vec::new() };
-    let report = |(name, part): (&str, Part)| Event::ImportSkipped {
-        part,
-        file: directory.join(name).display().to_string(),
-        hint: "its modification time is later, which is harmless after a copy or an export; if \
-               Alertmanager has run here since campana, see \"second migration\" in MIGRATING.md"
-            .into(),
-    };
-    FILES.into_iter().filter(|it| modified(it.0) > Some(last_used)).map(report).collect()
+    .map_err(|text| format!("{directory}/{text}"))?;
+    rollback::merge(&mut recovery, &files, settings);
+    Ok(recovery)
 }
 
 /// Copies a file within a directory, atomically and durably, without holding it in memory.

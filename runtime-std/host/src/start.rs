@@ -1,7 +1,7 @@
 //! Server startup, up to the event loop: the command line, the files and the sockets.
 
 use std::{
-    env,
+    env, fs,
     io::{self, Write as _},
     net::TcpListener,
     path::Path,
@@ -35,10 +35,12 @@ use crate::{
     zone,
 };
 
-/// Conventional configuration paths, which a user may expect to be loaded automatically.
-const CONFIG_PATHS: [&str; 5] = [
+/// The file that Alertmanager loads without `--config.file`.
+const DEFAULT_CONFIG: &str = "alertmanager.yml";
+
+/// Other conventional paths, which a user may expect to be loaded automatically.
+const CONFIG_PATHS: [&str; 4] = [
     "campana.yml",
-    "alertmanager.yml",
     "/etc/campana/campana.yml",
     "/etc/prometheus/alertmanager.yml",
     "/etc/alertmanager/alertmanager.yml",
@@ -186,7 +188,7 @@ fn start(
     has_http2: bool,
 ) -> Result<Started, Event> {
     settings.start_events().iter().for_each(|event| log.write(event));
-    let settings = Arc::new(settings);
+    let mut settings = Arc::new(with_default_config(settings));
     let (config, watcher) = read_config(&log, &settings)?;
     let (saved, lock) = storage::open(&log, &settings)?;
     let web = settings.web_config_file().as_ref().map(|file| {
@@ -195,6 +197,12 @@ fn start(
     });
     let mut web = web.transpose()?;
     let listeners = bind(&settings)?;
+    let is_protected =
+        config.access_rules().is_some() || web.as_ref().is_some_and(WebConfig::authenticates);
+    if is_protected && settings.is_clustered_by_default() {
+        log.write(&Event::GossipClosed {});
+        settings = Arc::new(Arc::unwrap_or_clone(settings).without_cluster());
+    }
     let (sockets, gossip) = gossip::open(&log, &settings)?.unzip();
     let external_url = external_url(&settings, &listeners)?;
     let seed = Seed(clock::seed().map_err(|e| startup_failed("/dev/urandom", &e))?);
@@ -221,6 +229,14 @@ fn start(
         watcher,
         lock,
     })
+}
+
+/// Selects the default file if it exists. A dangling link counts, so that it fails the start.
+fn with_default_config(settings: Settings) -> Settings {
+    if settings.config_file().is_none() && fs::symlink_metadata(DEFAULT_CONFIG).is_ok() {
+        return settings.with_config_file(DEFAULT_CONFIG);
+    }
+    settings
 }
 
 fn read_config(log: &Log, settings: &Arc<Settings>) -> Result<(Arc<Config>, Watcher), Event> {

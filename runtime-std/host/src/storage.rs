@@ -4,7 +4,7 @@
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
     io,
-    os::unix::fs::{FileExt as _, MetadataExt as _, lchown},
+    os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _, lchown},
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
@@ -16,12 +16,13 @@ use std::{
 
 use campana_core::{
     cli::Settings,
+    config::DEMO_LABEL,
     engine::{Engine, Input},
     event::{Event, Part},
     persist::{self, Append, Recovery, Saved, Step},
 };
 
-use crate::{files, history, log::Log, pool::Pool, recovery, volume::Monitor};
+use crate::{files, history, log::Log, modes, pool::Pool, recovery, volume::Monitor};
 
 /// The stack size of a thread that writes the journal.
 const WRITER_STACK: usize = 128 << 10;
@@ -38,13 +39,16 @@ pub struct Lock {
 /// Creates and locks the data directory, and recovers the state of the last run.
 pub fn open(log: &Log, settings: &Settings) -> Result<(Saved, Lock), Event> {
     let directory = settings.storage_path().trim_end_matches('/');
-    fs::create_dir_all(directory).map_err(|e| failed(format!("create {directory}: {e}")))?;
+    create_directory(directory)?;
     let lock = lock(Path::new(directory)).map_err(failed)?;
+    modes::tighten(Path::new(directory));
     let Recovery { mut saved, events, steps } = recovery::recover(settings).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
-    recovery::skipped_imports(Path::new(directory)).iter().for_each(|event| log.write(event));
     for step in steps {
         apply_step(Path::new(directory), &step).map_err(failed)?;
+    }
+    if settings.config_file().is_some() || settings.extensions_file().is_some() {
+        saved.alerts.retain(|alert| alert.labels.iter().all(|label| label != DEMO_LABEL));
     }
     match history::list(Path::new(directory)) {
         Ok(files) => saved.history = Some(files),
@@ -68,7 +72,7 @@ pub fn export(log: &Log, settings: &Settings) -> Result<bool, Event> {
     let Recovery { saved, events, .. } = recovery::recover(settings).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
     let is_new = !Path::new(to).exists();
-    fs::create_dir_all(to).map_err(|e| failed(format!("create {to}: {e}")))?;
+    create_directory(to)?;
     // After an export with sudo, Alertmanager could not write its state to root's directory.
     let model = if is_new { settings.storage_path() } else { to };
     let owner = fs::metadata(model).ok().filter(|_| rustix::process::geteuid().is_root());
@@ -92,6 +96,10 @@ pub fn export(log: &Log, settings: &Settings) -> Result<bool, Event> {
         log.write(&Event::Exported { part, file: format!("{to}/{name}"), entries });
     }
     Ok(true)
+}
+
+fn create_directory(path: &str) -> Result<(), Event> {
+    modes::create_directory(Path::new(path)).map_err(|e| failed(format!("create {path}: {e}")))
 }
 
 fn failed(err: String) -> Event {
@@ -264,7 +272,8 @@ impl Journal {
             _ => {
                 let path = self.directory.join(&append.file);
                 let mut settings = OpenOptions::new();
-                let file = settings.write(true).create(is_new).truncate(is_new).open(path)?;
+                settings.write(true).create(is_new).truncate(is_new).mode(modes::FILE);
+                let file = settings.open(path)?;
                 if is_new {
                     File::open(&self.directory)?.sync_all()?;
                 }

@@ -48,6 +48,10 @@ impl Monitor {
         monitor
     }
 
+    pub(crate) fn directory(&self) -> &Path {
+        &self.directory
+    }
+
     /// Takes the measurement since the last call, if there is one. Does not block.
     pub(crate) fn take(&self) -> Option<Volume> {
         self.state().unreported.take()

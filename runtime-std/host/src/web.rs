@@ -90,6 +90,11 @@ impl WebConfig {
         })
     }
 
+    /// Returns whether clients can identify themselves, by a password or a certificate.
+    pub(crate) fn authenticates(&self) -> bool {
+        authenticates(&locked(&self.last_check).web)
+    }
+
     /// Returns whether the files are due to be reloaded with [`reload`](Self::reload).
     pub fn is_due(&self) -> bool {
         // If the lock is held, another thread is already reloading.

@@ -160,12 +160,15 @@ events! {
     /// A corrupt file was kept under another name, and any readable records were recovered.
     FileSetAside { file: String, kept_as as "keptAs": String, err: String }
         => Warn, "journal", "Renamed a corrupt file; its unreadable records are lost, and a checkpoint is lost whole";
-    /// Alertmanager's state was imported; its files are unchanged.
+    /// Alertmanager's state was imported, or its changes since campana last ran.
     Imported { part: Part, file: String, entries: u64 }
-        => Info, part.as_str(), "Imported Alertmanager state; the original file is unchanged";
-    /// Alertmanager's file has a later modification time than campana's state, and is not read.
-    ImportSkipped { part: Part, file: String, hint: String }
-        => Warn, part.as_str(), "Alertmanager's file is not imported again; using campana's state";
+        => Info, part.as_str(), "Imported Alertmanager state";
+    /// One of Alertmanager's files is damaged or unreadable, and campana has a state of its own.
+    ImportIncomplete { part: Part, err: String }
+        => Warn, part.as_str(), "Reading Alertmanager's file failed; its changes may be missing";
+    /// Alertmanager's files were not updated. The next checkpoint tries again.
+    AlertmanagerFilesStale { err: String }
+        => Error, "storage", "Updating Alertmanager's files failed; a rollback would lose changes";
     /// State was written in Alertmanager's format.
     Exported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Exported state for Alertmanager";
@@ -344,6 +347,10 @@ events! {
     /// Peers on other hosts cannot reach the address that this instance advertises.
     AdvertiseUnroutable { address: String }
         => Warn, "cluster", "This instance advertises itself on an unroutable address";
+    /// The gossip port stays closed, because it would bypass the authentication of the web port.
+    GossipClosed {} => Info, "cluster", "Clustering is off, because the server requires \
+        authentication and has no --cluster.* flag. If it is a member of a cluster, set \
+        --cluster.listen-address=0.0.0.0:9094";
     /// Notifications wait for gossip to settle.
     SettleWaiting { interval: Duration } => Info, "cluster", "Waiting for gossip to settle...";
     /// Gossip has settled.

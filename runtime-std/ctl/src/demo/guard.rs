@@ -42,24 +42,28 @@ fn objection(client: &Client) -> Result<Option<&'static str>, Failure> {
     let built_in = load_config(&built_in(false), &Settings::from_flags(&[])?)
         .map_err(|error| error.to_string())?;
     let extensions = status.config.extensions.as_deref();
+    let metrics = client.get("/metrics")?;
+    metrics.check("GET /metrics")?;
     Ok(if extensions.is_some_and(|it| *it != *built_in.extensions().original) {
         Some("the server has an extensions file")
     } else if *status.config.original != *built_in.original {
         Some("the server's configuration is not the built-in default")
-    } else if has_peers(client, &status)? {
+    } else if gauge(&metrics.body, "alertmanager_config_hash") != Some(built_in.hash as f64) {
+        // Somebody could add a receiver to the file, and reload.
+        Some("the server has a configuration file")
+    } else if has_peers(&status, &metrics.body) {
         Some("the server has cluster peers")
     } else {
         None
     })
 }
 
-fn has_peers(client: &Client, status: &Status) -> Result<bool, Failure> {
-    if status.cluster.status == "disabled" {
-        return Ok(false);
-    }
+fn has_peers(status: &Status, metrics: &str) -> bool {
     // The status lists only the live members, including the server itself.
-    let metrics = client.get("/metrics")?;
-    metrics.check("GET /metrics")?;
-    let none_failed = metrics.body.lines().any(|it| it == "alertmanager_cluster_failed_peers 0");
-    Ok(status.cluster.peers.len() > 1 || !none_failed)
+    let has_failed = gauge(metrics, "alertmanager_cluster_failed_peers") != Some(0.0);
+    status.cluster.status != "disabled" && (status.cluster.peers.len() > 1 || has_failed)
+}
+
+fn gauge(metrics: &str, name: &str) -> Option<f64> {
+    metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
 }

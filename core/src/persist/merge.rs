@@ -1,0 +1,123 @@
+//! A start after a rollback: merges the changes that Alertmanager has made since campana last ran.
+//!
+//! Older entries of its files are ignored, because campana may have expired and forgotten them.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use super::{
+    CHECKPOINT_FILE, DataFile, LastRun, Recovery, Step, encode,
+    error::ImportError,
+    import::{self, NFLOG, SILENCES},
+    journal::file_name,
+};
+use crate::{
+    event::{Event, Part},
+    time::Timestamp,
+};
+
+/// Alertmanager's files in a data directory that also has campana's state.
+#[derive(Debug)]
+pub struct AlertmanagerFiles {
+    /// The content of `silences`; empty if there is no such file.
+    pub silences: Vec<u8>,
+    /// The content of `nflog`; empty if there is no such file.
+    pub nflog: Vec<u8>,
+    /// When `silences` was modified, if campana has been keeping it up to date.
+    pub maintained_silences_modified: Option<Timestamp>,
+    /// When campana's own files were modified. A copy changes that time, so it counts only for a
+    /// state that does not say when it was written.
+    pub state_modified: Timestamp,
+}
+
+impl Recovery {
+    /// Merges the entries that Alertmanager has updated after campana last wrote its state.
+    /// `retention` is how long an expired silence is kept.
+    pub fn merge(&mut self, files: &AlertmanagerFiles, retention: Duration) {
+        let last_run = LastRun::find(&self.saved.groups);
+        let written_at = last_run.map_or(files.state_modified, |run| run.until);
+        let changes = self.merge_silences(files, written_at, retention)
+            + self.merge_nflog(&files.nflog, written_at);
+        if changes == 0 {
+            return;
+        }
+        // The journal of the new run makes the state newer than these entries, so save them first.
+        let bytes = encode(&self.saved);
+        self.steps.push(Step::Write(DataFile { name: CHECKPOINT_FILE.into(), bytes }));
+        let covered = self.saved.oldest..self.saved.journal;
+        self.steps.extend(covered.map(|generation| Step::Remove(file_name(generation))));
+        self.saved.oldest = self.saved.journal;
+    }
+
+    /// Returns the number of changed silences.
+    fn merge_silences(
+        &mut self,
+        files: &AlertmanagerFiles,
+        written_at: Timestamp,
+        retention: Duration,
+    ) -> usize {
+        let (theirs, _, damage) = import::silences(&files.silences);
+        let own = &mut self.saved.silences;
+        let count = own.len();
+        // Alertmanager has run for long enough to forget a silence that was expired there.
+        let may_forget = |modified: Timestamp| modified.since(written_at) >= retention;
+        if damage.is_none() && files.maintained_silences_modified.is_some_and(may_forget) {
+            let known = BTreeSet::from_iter(theirs.iter().map(|silence| &silence.id));
+            own.retain(|silence| known.contains(&silence.id));
+        }
+        let forgotten = count - own.len();
+        let merged = merge_newer(own, theirs, written_at, |silence| {
+            (silence.id.clone(), silence.updated_at)
+        });
+        self.report(Part::Silences, SILENCES, forgotten + merged, damage);
+        forgotten + merged
+    }
+
+    /// Returns the number of changed entries.
+    fn merge_nflog(&mut self, bytes: &[u8], written_at: Timestamp) -> usize {
+        let (theirs, damage) = import::entries(bytes);
+        let merged = merge_newer(&mut self.saved.nflog, theirs, written_at, |(key, entry)| {
+            (key.clone(), entry.timestamp)
+        });
+        self.report(Part::Nflog, NFLOG, merged, damage);
+        merged
+    }
+
+    /// Logs the result. Damage does not prevent the start, because campana has a state of its own.
+    fn report(&mut self, part: Part, file: &str, changes: usize, damage: Option<ImportError>) {
+        if let Some(error) = damage {
+            self.events.push(Event::ImportIncomplete { part, err: format!("{file}: {error}") });
+        }
+        if changes > 0 {
+            self.events.push(Event::Imported { part, file: file.into(), entries: changes as u64 });
+        }
+    }
+}
+
+/// Takes the items that were updated after a time and after their own version, and counts them.
+/// `version` returns the key of an item and when it was updated.
+fn merge_newer<T, K: Ord>(
+    own: &mut Vec<T>,
+    mut theirs: Vec<T>,
+    after: Timestamp,
+    version: impl Fn(&T) -> (K, Timestamp),
+) -> usize {
+    let own_times = BTreeMap::from_iter(own.iter().map(&version));
+    theirs.retain(|item| {
+        let (key, updated_at) = version(item);
+        updated_at > after && own_times.get(&key).is_none_or(|own_time| *own_time < updated_at)
+    });
+    let count = theirs.len();
+    if count > 0 {
+        let keyed = own.drain(..).chain(theirs).map(|item| {
+            let (key, _) = version(&item);
+            (key, item)
+        });
+        *own = BTreeMap::from_iter(keyed).into_values().collect();
+    }
+    count
+}
