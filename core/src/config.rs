@@ -23,6 +23,7 @@ mod load;
 mod location;
 pub mod parts;
 pub mod raw;
+mod reader_view;
 mod replies;
 pub(crate) mod resolve;
 mod rollback;
@@ -46,6 +47,8 @@ use alloc::{
     vec::Vec,
 };
 use core::time::Duration;
+
+use once_cell::race::OnceBox;
 
 pub use self::{
     client::http_client,
@@ -71,6 +74,8 @@ pub(crate) use self::{
     expand::Expansion,
     load::{Warnings, load_with},
     raw::limit::Limit,
+    reader_view::is_reader,
+    share::{Selector, rewrite_selectors},
 };
 pub use crate::schema::Warning;
 use crate::{
@@ -132,6 +137,8 @@ pub struct Config {
     /// See [`lint_warnings`].
     lints: Vec<Warning>,
     path_locations: Arc<secret_files::PathLocations>,
+    /// It is computed when it is first needed.
+    reader_view: Arc<OnceBox<reader_view::ReaderView>>,
     /// The values that were taken from the environment.
     pub(crate) expanded: Redactor,
     /// The index of each receiver.

@@ -88,7 +88,10 @@ use crate::{
     view::{self, ClusterView, View},
 };
 
-pub(crate) use self::{boot::load_config_with, resume::state as group_state};
+pub(crate) use self::{
+    boot::load_config_with,
+    resume::{mark as group_mark, state as group_state},
+};
 pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
     exchange::{EncodedState, FullState, Records},
@@ -348,6 +351,12 @@ impl Engine {
     #[doc(hidden)]
     pub fn on_call_records(&self) -> Vec<(nflog::Key, nflog::Entry)> {
         self.records.snapshot().encode().collect()
+    }
+
+    /// Returns the settings that the engine was started with.
+    #[doc(hidden)]
+    pub fn settings(&self) -> &Settings {
+        &self.settings
     }
 
     /// Returns the access rules of the active configuration.

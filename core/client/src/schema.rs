@@ -59,7 +59,8 @@ pub struct Context<'a> {
 impl<'a> Context<'a> {
     /// Creates a context without warnings.
     pub const fn new(mode: Mode, directory: &'a str) -> Self {
-        let (untold, failures) = (RefCell::new(Vec::new()), RefCell::new(Vec::new()));
+        let untold = RefCell::new(Vec::new());
+        let failures = RefCell::new(Vec::new());
         Self { mode, directory, warnings: RefCell::new(Vec::new()), untold, failures }
     }
 

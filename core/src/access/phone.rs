@@ -3,10 +3,9 @@
 //! Numbers are recognized by their form, because history has errors about numbers that are no
 //! longer configured.
 
-use alloc::{borrow::Cow, format, string::String};
+use alloc::{format, string::String};
 use core::ops::RangeInclusive;
 
-use super::{Actor, Permission};
 use crate::client::secret::MASK;
 
 /// The digits of a number after a plus sign (E.164), and of one without it.
@@ -21,21 +20,13 @@ const KEYS: [&str; 4] = ["to", "from", "phone_number", "mention_mobiles"];
 const ROUTING_KEYS: [&str; 6] =
     ["route", "inhibit_rules", "escalations", "heartbeats", "maintenance_windows", "schedules"];
 
-/// Returns whether numbers are masked for the sender of a request.
-pub(crate) fn are_masked(actor: Option<&Actor>) -> bool {
-    actor.is_some_and(|it| !it.may(Permission::Admin))
+/// Masks the numbers in a delivery error.
+pub(crate) fn mask_error(error: &str) -> String {
+    mask(error, true)
 }
 
-/// Returns a delivery error as an actor may see it.
-pub(crate) fn mask_error<'a>(actor: Option<&Actor>, error: &'a str) -> Cow<'a, str> {
-    if are_masked(actor) { mask(error, true).into() } else { error.into() }
-}
-
-/// Returns a printed configuration as an actor may see it. It can still be loaded.
-pub(crate) fn mask_config<'a>(actor: Option<&Actor>, yaml: &'a str) -> Cow<'a, str> {
-    if !are_masked(actor) {
-        return yaml.into();
-    }
+/// Masks the numbers in a printed configuration. It can still be loaded.
+pub(crate) fn mask_config(yaml: &str) -> String {
     let (mut out, mut section, mut key) = (String::new(), "", "");
     let mut listed = 0;
     for line in yaml.split_inclusive('\n') {
@@ -58,11 +49,15 @@ pub(crate) fn mask_config<'a>(actor: Option<&Actor>, yaml: &'a str) -> Cow<'a, s
             out += &mask(line, KEYS.contains(&key));
         }
     }
-    out.into()
+    out
 }
 
 /// Masks the values of all fields with this name in compact JSON.
-pub(crate) fn mask_json_errors(mut json: &str, field: &str) -> String {
+pub(crate) fn mask_json_errors(
+    mut json: &str,
+    field: &str,
+    mask: impl Fn(&str) -> String,
+) -> String {
     let key = format!("\"{field}\":");
     let mut out = String::with_capacity(json.len());
     while let Some((before, rest)) = json.split_once(&key) {
@@ -70,7 +65,7 @@ pub(crate) fn mask_json_errors(mut json: &str, field: &str) -> String {
         json = rest;
         let mut values = serde_json::Deserializer::from_str(rest).into_iter::<String>();
         if let Some(Ok(error)) = values.next() {
-            out += &serde_json::to_string(&mask(&error, true)).expect("a string is valid JSON");
+            out += &serde_json::to_string(&mask(&error)).expect("a string is valid JSON");
             json = &rest[values.byte_offset()..];
         }
     }
@@ -97,11 +92,9 @@ fn mask(mut text: &str, masks_national: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::access::{Peer, Rules};
 
     #[test]
     fn numbers_are_masked_in_every_notation_and_nothing_else_is() {
-        let reader = Rules::default().identify(&Peer::default(), None);
         let kept =
             "route:\n  match:\n    to: \"+15555550100\"\nreceivers:\n- chat_id: 1234567890\n";
         let yaml = format!(
@@ -112,16 +105,16 @@ mod tests {
             "{kept}  mention_mobiles:\n  - <secret>\n  to: <secret>@sms.example\n  \
              from: Ops\n  url: http://h/?n=<secret>&x=1\n"
         );
-        assert_eq!(mask_config(Some(&reader), &yaml), masked);
-        let list = mask_config(Some(&reader), "  to:\n  - \"+15555550100\"\n  - \"+12\"\n");
+        assert_eq!(mask_config(&yaml), masked);
+        let list = mask_config("  to:\n  - \"+15555550100\"\n  - \"+12\"\n");
         assert_eq!(list, "  to:\n  - '+001'\n  - '+002'\n");
-        assert_eq!(mask_config(None, &yaml), yaml);
         let rotation = "schedules:\n- rotations:\n  - from: 2027-01-04 09:00\n";
-        assert_eq!(mask_config(Some(&reader), rotation), rotation);
+        assert_eq!(mask_config(rotation), rotation);
         assert_eq!(
             mask_json_errors(
                 r#"[{"error":"+5550100: 503 \"15555550100\"","n":15555550100}]"#,
-                "error"
+                "error",
+                mask_error
             ),
             r#"[{"error":"<secret>: 503 \"<secret>\"","n":15555550100}]"#
         );

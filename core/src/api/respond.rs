@@ -23,6 +23,7 @@ use super::{
 use crate::{
     access::{Actor, UNCHECKED, phone},
     cluster::MissingPeer,
+    config::is_reader,
     label::Matcher,
     metrics::{Counter, scrape},
     persist::LazyFile,
@@ -132,14 +133,16 @@ impl Query {
             },
         };
         let error_fields: &[&str] = match self.kind {
-            _ if !phone::are_masked(actor) => &[],
+            _ if !is_reader(actor) => &[],
             QueryKind::Explain(_) => &["error", "detail"],
             QueryKind::Health | QueryKind::History(_) | QueryKind::Forecast(_) => &["error"],
             _ => &[],
         };
         for field in error_fields {
             let json = String::from_utf8_lossy(&response.body);
-            response.body = phone::mask_json_errors(&json, field).into();
+            response.body =
+                phone::mask_json_errors(&json, field, |error| view.config.public_error(error))
+                    .into();
         }
         (self.finish(site, response), None)
     }
@@ -256,10 +259,10 @@ fn status(site: &Site, view: &View, actor: Option<&Actor>) -> String {
         json.object(|json| cluster(json, view.cluster.as_deref()));
         json.key("config");
         json.object(|json| {
-            json.text("original", &phone::mask_config(actor, &view.config.original));
-            let extensions = view.config.extensions();
-            if extensions.file.is_some() {
-                json.text("extensions", &phone::mask_config(actor, &extensions.original));
+            let [main, extensions] = view.config.printed_for(actor);
+            json.text("original", main);
+            if view.config.extensions().file.is_some() {
+                json.text("extensions", extensions);
             }
         });
         let mut started_at = String::new();

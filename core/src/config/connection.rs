@@ -43,6 +43,10 @@ impl Syntax {
         })
     }
 
+    pub(super) const fn is_url(self) -> bool {
+        matches!(self, Self::Url | Self::SlackUrl)
+    }
+
     /// Returns a valid value that reaches nobody. It contains `id`, unless it is never printed.
     pub(super) fn placeholder(self, id: u64) -> String {
         let id = id % 1_000_000_000_000;

@@ -6,6 +6,8 @@
 
 use alloc::{format, string::String, vec::Vec};
 
+use campana_base::wire::url::redact;
+
 use super::raw::{
     File,
     inhibit::InhibitRule,
@@ -16,7 +18,7 @@ use super::raw::{
 };
 use crate::{
     interval::{Spec, TimeRange},
-    notify::integration::LISTS,
+    notify::{Kind, integration::LISTS},
     schema::Field as _,
     time::duration::format_prometheus,
     yaml::{Out, emit::Fields},
@@ -117,7 +119,7 @@ pub(super) fn receiver(raw: &Receiver, options: Option<&ReceiverOptions>) -> Out
     text_map(&mut fields, "labels", &raw.labels);
     for list in LISTS {
         let entries = raw.entries.iter().filter(|entry| entry.kind.list() == *list);
-        let entries: Vec<Out> = entries.map(|entry| entry.kind.print()).collect();
+        let entries: Vec<Out> = entries.map(|entry| integration(&entry.kind)).collect();
         if !entries.is_empty() {
             fields.put(list, Out::List(entries));
         }
@@ -135,6 +137,17 @@ pub(super) fn receiver(raw: &Receiver, options: Option<&ReceiverOptions>) -> Out
     }
     options.inspect(|it| it.print(&mut fields));
     fields.done()
+}
+
+fn integration(kind: &Kind) -> Out {
+    let mut printed = kind.print();
+    // This URL is a template, so its type does not mask it.
+    if let (Kind::Sns(sns), Out::Map(entries)) = (kind, &mut printed)
+        && let Some((_, url)) = entries.iter_mut().find(|(key, _)| key.as_str() == "api_url")
+    {
+        *url = Out::text(&redact(&sns.api_url));
+    }
+    printed
 }
 
 fn interval(raw: &Interval) -> Out {

@@ -43,6 +43,7 @@ impl Config {
             warnings: Vec::new(),
             untold: Vec::new(),
             failures: Vec::new(),
+            reader_view: Arc::default(),
             lints: Vec::new(),
             document: None,
             replies: Default::default(),

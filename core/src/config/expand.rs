@@ -10,6 +10,8 @@ use alloc::{
     vec::Vec,
 };
 
+use campana_base::wire::url::redact;
+
 use super::{connection::Syntax, walk::Place};
 use crate::{
     client::{Environment, redactor::Redactor, url},
@@ -51,9 +53,10 @@ impl References {
             (Err(_), None) => return,
             (Err(_), Some(syntax)) => {
                 let placeholder = syntax.placeholder(xxh64_seeded(text.as_bytes(), 0));
-                // The literal part of a secret stays masked, like the password in a URL.
+                // The literal part of a secret stays masked, like the credentials in a URL.
                 if !place.type_name.starts_with("secret") {
-                    self.written.insert(placeholder.clone(), without_password(text));
+                    let shown = if syntax.is_url() { redact(text) } else { text.into() };
+                    self.written.insert(placeholder.clone(), shown);
                 }
                 placeholder
             }
@@ -88,7 +91,7 @@ impl References {
             if syntax == Syntax::HostPort {
                 value.rsplitn(2, ':').for_each(|it| self.values.add(it));
             }
-            if matches!(syntax, Syntax::Url | Syntax::SlackUrl) {
+            if syntax.is_url() {
                 self.values.add(url::host(value));
             }
             if syntax == Syntax::Email {
@@ -173,17 +176,6 @@ pub(super) fn substitute(
         text = rest;
     }
     Ok(out + text)
-}
-
-/// Masks the password of a URL that cannot be parsed because of its references.
-fn without_password(text: &str) -> String {
-    let Some((user, host)) = text.rsplit_once('@') else { return text.into() };
-    let is_separator = |at: &usize| !user[..=*at].ends_with(OPENING);
-    let mut colons = user.match_indices(':').map(|(at, _)| at).filter(is_separator);
-    match colons.nth(1).filter(|_| user.contains("://")) {
-        Some(at) => format!("{}:xxxxx@{host}", &user[..at]),
-        None => text.into(),
-    }
 }
 
 /// Sets a scalar. The setting decides its type, not the text.

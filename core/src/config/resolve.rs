@@ -101,6 +101,7 @@ pub(super) fn resolve(
         warnings: checks.warnings,
         untold: Vec::new(),
         failures: Vec::new(),
+        reader_view: Default::default(),
         broken_templates: 0,
         document: None,
         replies: super::replies::ReplySettings::of(&options),

@@ -5,10 +5,13 @@
 
 use alloc::{format, string::String, vec::Vec};
 
-use super::extensions::{Texts, join_extensions, split};
+use super::{
+    extensions::{Texts, join_extensions, split, split_extensions},
+    walk::{EXTENSIONS, MAIN, Schema},
+};
 use crate::{
     notify::integration::placeholder,
-    yaml::{self, Node, Out, Problem, Value, emit::Key},
+    yaml::{self, Form, Node, Out, Problem, Scalar, Value, emit::Key},
 };
 
 /// The reason why a configuration cannot be reduced.
@@ -52,6 +55,50 @@ pub fn shareable(original: &str) -> Result<String, ShareError> {
     });
     let joined = join_extensions(reduced.emit().as_bytes(), "extensions", more.emit().as_bytes());
     Ok(String::from_utf8_lossy(&joined).into())
+}
+
+/// The syntax of a setting that selects or labels alerts.
+pub(crate) enum Selector<'a> {
+    Matchers,
+    /// The value of a label.
+    Value,
+    /// A regular expression for the label with this name.
+    Regex(&'a str),
+}
+
+/// Replaces each such setting of a [`shareable`] configuration by the result of `rewrite`. A file
+/// without changes keeps its text.
+pub(crate) fn rewrite_selectors(
+    shared: &str,
+    rewrite: impl Fn(Selector<'_>, &str) -> String,
+) -> String {
+    let rewrite_file = |text: &str, section: &str| {
+        let Ok(Some(mut root)) = yaml::load(text) else { return text.into() };
+        let mut has_changed = false;
+        Schema::shared().walk(&mut root, section, &mut |place, node| {
+            let Some(old) = node.text() else { return };
+            let key = place.key.name;
+            let selector = if place.type_name == "matcher" {
+                Selector::Matchers
+            } else if let Some((_, name)) = place.path.split_once("match_re.") {
+                Selector::Regex(name)
+            } else if key.ends_with("match") || matches!(key, "labels" | "expect") {
+                Selector::Value
+            } else {
+                return;
+            };
+            let new = rewrite(selector, old);
+            if new != old {
+                has_changed = true;
+                node.value = Value::Scalar(Scalar { text: new.into(), form: Form::Text });
+            }
+        });
+        if has_changed { Out::from(&root).emit() } else { String::from(text) }
+    };
+    let (main, extensions) = split_extensions(shared);
+    let main = rewrite_file(main, MAIN);
+    let Some(more) = extensions.map(|text| rewrite_file(text, EXTENSIONS)) else { return main };
+    String::from_utf8_lossy(&join_extensions(main.as_bytes(), "extensions", more.as_bytes())).into()
 }
 
 fn load(text: &[u8]) -> Result<Option<Node>, ShareError> {

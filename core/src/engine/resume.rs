@@ -82,7 +82,7 @@ pub(super) fn timer(now: Now, group: &Group) -> GroupState {
 }
 
 /// Returns an identifier of a group that is stable across restarts.
-pub(super) fn mark(route: &Route, labels: &Labels) -> GroupMark {
+pub(crate) fn mark(route: &Route, labels: &Labels) -> GroupMark {
     let parts = [route.key.as_bytes(), route.receiver.as_bytes(), labels.as_bytes()];
     let mut hashes = [0; 24];
     for (hash, part) in hashes.chunks_exact_mut(8).zip(parts) {

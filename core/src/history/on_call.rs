@@ -275,7 +275,7 @@ fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[u32])
 }
 
 impl RecordedHistory {
-    pub(super) fn details(&self) -> impl Iterator<Item = (Timestamp, &Detail)> {
+    pub(crate) fn details(&self) -> impl Iterator<Item = (Timestamp, &Detail)> {
         let records = (0..self.begun.len()).flat_map(|file| self.records(file));
         records.filter_map(|(_, record)| match record {
             Record::Detail(at, detail) => Some((at, detail)),

@@ -29,8 +29,8 @@ pub struct AlertmanagerFiles {
     pub nflog: Vec<u8>,
     /// When `silences` was modified, if campana has been keeping it up to date.
     pub maintained_silences_modified: Option<Timestamp>,
-    /// When campana's own files were modified. A copy changes that time, so it counts only for a
-    /// state that does not say when it was written.
+    /// When campana's own files were modified. A copy changes that time, so the time that the
+    /// state itself records takes precedence.
     pub state_modified: Timestamp,
 }
 
@@ -64,7 +64,9 @@ impl Recovery {
         let own = &mut self.saved.silences;
         let count = own.len();
         // Alertmanager has run for long enough to forget a silence that was expired there.
-        let may_forget = |modified: Timestamp| modified.since(written_at) >= retention;
+        // A copy of the directory changes the times of all files alike.
+        let left_at = written_at.max(files.state_modified);
+        let may_forget = |modified: Timestamp| modified.since(left_at) >= retention;
         if damage.is_none() && files.maintained_silences_modified.is_some_and(may_forget) {
             let known = BTreeSet::from_iter(theirs.iter().map(|silence| &silence.id));
             own.retain(|silence| known.contains(&silence.id));

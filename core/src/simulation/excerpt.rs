@@ -3,6 +3,9 @@
 //! A history file begins up to a day before the requested time. The excerpt replaces that part with
 //! the state that a replay reaches by then, and omits anything that may contain a secret.
 
+mod aliases;
+mod urls;
+
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     format,
@@ -12,10 +15,10 @@ use alloc::{
 };
 use core::time::Duration;
 
+use self::{aliases::Aliases, urls::clean_urls};
 use super::{ReplayError, past::Replay};
 use crate::{
     alert::Alert,
-    client::secret::MASK,
     config::shareable,
     engine::group_state,
     hash::xxh64,
@@ -27,7 +30,6 @@ use crate::{
         script::{Purpose, Script},
     },
     label::Labels,
-    nflog,
     silence::{Silence, State},
     time::{Stamp, Timestamp},
     view::View,
@@ -46,7 +48,6 @@ pub fn excerpt(
     let mut pauses = history.spans.iter().flat_map(|file| &file.pauses);
     let pause = pauses.find(|(from, to)| (*from..=*to).contains(&since));
     let since = pause.map_or(since, |(from, _)| *from - 4 * TICK);
-    let mut copy = Copier::new(history, since);
     let first = history.spans.iter().rposition(|file| file.began < since);
     // A period that begins in a gap needs nothing from before it.
     let is_covered = |file: &usize| {
@@ -54,10 +55,14 @@ pub fn excerpt(
             || history.break_before(file + 1).is_none()
                 && (file + 1 < history.spans.len() || history.is_live())
     };
-    if let Some(file) = first.filter(is_covered) {
+    let opening = first.filter(is_covered);
+    let state = opening.map(|_| state_at(history, since)).transpose()?.flatten();
+    let aliases = Aliases::new(history, &included_alerts(history, since, state.as_ref()))?;
+    let mut copy = Copier::new(history, since, &aliases);
+    if let Some(file) = opening {
         let earlier = history.events.iter().skip(history.begun[file].first);
         let earlier: Vec<Event> = earlier.take_while(|it| it.time() < since).copied().collect();
-        copy.open(since, &earlier, state_at(history, since)?)?;
+        copy.open(since, &earlier, state)?;
         copy.file(file, earlier.len())?;
     }
     for file in first.map_or(0, |file| file + 1)..history.spans.len() {
@@ -86,8 +91,43 @@ fn state_at(
     Ok(replay.state().map(|state| (replay.view(), state)))
 }
 
+/// Returns the hashes of all alerts that an excerpt may name. `opening` is its first state.
+fn included_alerts(
+    history: &RecordedHistory,
+    since: Timestamp,
+    opening: Option<&(View, detail::State)>,
+) -> BTreeSet<u64> {
+    let mut hashes = changed_alerts(history, since);
+    let mut states = Vec::new();
+    if let Some((_, state)) = opening {
+        hashes.extend(state.alerts.iter().map(|alert| alert.hash));
+        states.push(state);
+    }
+    states.extend(history.details().filter_map(|(at, detail)| match detail {
+        Detail::State(state) if at >= since => Some(state),
+        _ => None,
+    }));
+    hashes.extend(states.into_iter().flat_map(|state| detail::open_alerts(&state.nflog)));
+    hashes
+}
+
+/// Returns the hashes of the alerts that have events from a time on.
+fn changed_alerts(history: &RecordedHistory, since: Timestamp) -> BTreeSet<u64> {
+    let events = history.events.iter().filter(|event| event.time() >= since);
+    let hashes = events.filter_map(|event| match event.what {
+        EventKind::Fires { alert, .. } | EventKind::Ends { alert, .. } => {
+            let (labels, _) = &history.alerts[alert as usize];
+            Some(labels.nflog_hash())
+        }
+        _ => None,
+    });
+    hashes.collect()
+}
+
+/// Copies records. A [`Writer`] only numbers alerts by their hashes, so it gets the recorded ones.
 struct Copier<'a> {
     history: &'a RecordedHistory,
+    aliases: &'a Aliases,
     /// The new files, each with the time at which it begins.
     files: Vec<(i64, Writer)>,
     /// The number of each recorded configuration, by the hash of its text.
@@ -98,21 +138,9 @@ struct Copier<'a> {
 }
 
 impl<'a> Copier<'a> {
-    fn new(history: &'a RecordedHistory, since: Timestamp) -> Self {
-        let events = history.events.iter().filter(|event| event.time() >= since);
-        let hashes = events.filter_map(|event| match event.what {
-            EventKind::Fires { alert, .. } | EventKind::Ends { alert, .. } => {
-                Some(history.alerts[alert as usize].0.nflog_hash())
-            }
-            _ => None,
-        });
-        Self {
-            history,
-            files: Vec::new(),
-            configs: BTreeMap::new(),
-            since,
-            hashes: hashes.collect(),
-        }
+    fn new(history: &'a RecordedHistory, since: Timestamp, aliases: &'a Aliases) -> Self {
+        let hashes = changed_alerts(history, since);
+        Self { history, aliases, files: Vec::new(), configs: BTreeMap::new(), since, hashes }
     }
 
     /// Copies the records of a file, except for its `skipped` first events and earlier details.
@@ -140,10 +168,6 @@ impl<'a> Copier<'a> {
 
     fn detail(&mut self, now: Timestamp, detail: &Detail) {
         let mut detail = detail.clone();
-        if let Detail::Acknowledgement(_, entry) | Detail::ManualEscalation(_, entry) = &mut detail
-        {
-            clean_record(entry);
-        }
         if let Detail::State(state) = &mut detail {
             // The disk also has alerts that resolved long ago.
             let open = detail::open_alerts(&state.nflog);
@@ -152,15 +176,16 @@ impl<'a> Copier<'a> {
             let known = self.history.alerts.iter().map(|(labels, _)| (labels.nflog_hash(), labels));
             let included = known.filter(|(hash, _)| self.hashes.contains(hash)).collect();
             state.reduce_log(&included, false);
-            state.nflog.iter_mut().for_each(|(_, entry)| clean_record(entry));
             let stored: BTreeSet<u64> = state.alerts.iter().map(|alert| alert.hash).collect();
             for (index, (labels, _)) in (0..).zip(&self.history.alerts) {
                 if stored.contains(&labels.nflog_hash()) {
-                    let (alert, hash) = recorded_alert(self.history, index, Text::default(), now);
+                    let (alert, hash) =
+                        recorded_alert(self.history, self.aliases, index, Text::default(), now);
                     self.writer().alert(&alert, hash);
                 }
             }
         }
+        self.aliases.detail(&mut detail);
         self.writer().detail(now, &detail);
     }
 
@@ -175,7 +200,7 @@ impl<'a> Copier<'a> {
         earlier: &[Event],
         state: Option<(View, detail::State)>,
     ) -> Result<(), ReplayError> {
-        let history = self.history;
+        let Self { history, aliases, .. } = *self;
         let (mut run, mut config) = (Default::default(), None);
         let mut members = BTreeSet::new();
         for event in earlier {
@@ -196,7 +221,7 @@ impl<'a> Copier<'a> {
         let writer = self.writer();
         members.iter().for_each(|name| writer.member(now, name, true));
         if let Some((view, state)) = state {
-            write_state(writer, now, &view);
+            write_state(writer, aliases, now, &view);
             self.hashes.extend(state.alerts.iter().map(|alert| alert.hash));
             self.detail(now, &Detail::State(state));
         }
@@ -204,19 +229,20 @@ impl<'a> Copier<'a> {
     }
 
     fn event(&mut self, event: &Event) -> Result<(), ReplayError> {
-        let (history, now) = (self.history, event.time());
+        let (history, aliases, now) = (self.history, self.aliases, event.time());
         let at = Timestamp::from_micros;
         let writer = self.writer();
         writer.late(Duration::from_micros(event.late));
         match event.what {
             EventKind::Fires { alert, words, starts_at, is_known } => {
-                let (alert, hash) = recorded_alert(history, alert, words, at(starts_at));
+                let (alert, hash) = recorded_alert(history, aliases, alert, words, at(starts_at));
                 writer.fires(now, &alert, hash, is_known);
                 writer.reworded(now, hash, &alert.annotations);
             }
             EventKind::Ends { alert, ended_at, how } => {
                 // Its start, if it matters, is in a detail before it.
-                let (alert, hash) = recorded_alert(history, alert, Text::default(), at(ended_at));
+                let (alert, hash) =
+                    recorded_alert(history, aliases, alert, Text::default(), at(ended_at));
                 match how {
                     Resolution::Again => writer.ends_again(now, &alert, hash),
                     Resolution::Said | Resolution::Silent => {
@@ -225,11 +251,15 @@ impl<'a> Copier<'a> {
                 }
             }
             EventKind::Told(index) => {
-                write_notification(writer, now, history, &history.told[index as usize])
+                write_notification(writer, aliases, now, history, &history.told[index as usize])
             }
             EventKind::Silence(index, is_known) => {
                 let change = if is_known { Change::Known } else { Change::Set };
-                writer.silence(now, &clean_silence(&history.silences[index as usize]), change);
+                writer.silence(
+                    now,
+                    &clean_silence(&history.silences[index as usize], aliases),
+                    change,
+                );
             }
             EventKind::Config(hash, text) => self.config(now, hash, text)?,
             EventKind::Member(name, is_there) => writer.member(now, &history.text(name), is_there),
@@ -239,8 +269,14 @@ impl<'a> Copier<'a> {
             EventKind::Clock(by) => writer.clock_set(now, by),
             EventKind::Whole(file) => {
                 let begun = &history.begun[file as usize];
-                begun.nflog.iter().for_each(|(key, entry)| writer.log(now, key, entry));
-                begun.groups.iter().for_each(|(mark, state)| writer.group(now, *mark, state));
+                begun
+                    .nflog
+                    .iter()
+                    .for_each(|(key, entry)| writer.log(now, &aliases.log_key(key), entry));
+                begun
+                    .groups
+                    .iter()
+                    .for_each(|(mark, state)| writer.group(now, aliases.mark(*mark), state));
                 writer.whole(now);
             }
         }
@@ -251,53 +287,55 @@ impl<'a> Copier<'a> {
         let (original, next) = (self.history.text(text), self.configs.len() + 1);
         // A replay recognizes a reload by a text that differs.
         let number = self.configs.entry(xxh64(original.as_bytes())).or_insert(next);
-        let shared = format!("# Configuration {number}\n{}", shareable(&original)?);
+        let shared =
+            format!("# Configuration {number}\n{}", self.aliases.config(&shareable(&original)?));
         self.writer().config(now, hash, &shared);
         Ok(())
     }
 }
 
 /// Writes the active silences, the alerts that are in groups, and their notification log entries.
-fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
+fn write_state(writer: &mut Writer, aliases: &Aliases, now: Timestamp, view: &View) {
     for silence in view.silences.iter().filter(|it| it.state(now) != State::Expired) {
-        writer.silence(now, &clean_silence(silence), Change::Known);
+        writer.silence(now, &clean_silence(silence, aliases), Change::Known);
     }
     let entries = view.alerts.iter().map(|(_, entry)| entry);
     let entries: Vec<_> =
         entries.filter(|it| it.groups > 0 || !it.alert.is_resolved(now)).collect();
     for entry in entries.iter().filter(|it| !it.alert.is_resolved(now)) {
-        writer.fires(now, &clean_alert(entry.alert.clone()), entry.nflog_hash, true);
+        writer.fires(now, &clean_alert(entry.alert.clone(), aliases), entry.nflog_hash, true);
     }
     // The key of an entry has the labels of its group, which may have been removed long ago.
     let hashes: BTreeSet<u64> = entries.iter().map(|it| it.nflog_hash).collect();
     for (key, entry) in view.nflog.all() {
         if entry.firing.iter().any(|hash| hashes.contains(hash)) {
-            writer.log(now, key, &entry.encode());
+            writer.log(now, &aliases.log_key(key), &entry.encode());
         }
     }
     for (_, group) in view.groups.iter() {
         let timer = group_state(view.at, group, &view.config.tree);
-        writer.group(now, timer.mark, &timer.state);
+        writer.group(now, aliases.mark(timer.mark), &timer.state);
     }
     writer.whole(now);
 }
 
 fn write_notification(
     writer: &mut Writer,
+    aliases: &Aliases,
     now: Timestamp,
     history: &RecordedHistory,
     notification: &NotificationRecord,
 ) {
     let mut alerts = Vec::new();
     for (alert, is_resolved) in history.notified_alerts(notification) {
-        let (alert, hash) = recorded_alert(history, *alert, Text::default(), now);
+        let (alert, hash) = recorded_alert(history, aliases, *alert, Text::default(), now);
         writer.alert(&alert, hash);
         alerts.push((hash, *is_resolved));
     }
     let words = NotificationFields {
         receiver: &history.text(notification.receiver),
         integration: &history.text(notification.integration),
-        group_key: &history.text(notification.group_key),
+        group_key: &aliases.group_key(&history.text(notification.group_key)),
         reason: &history.text(notification.reason),
         error: &clean_error(&history.text(notification.error)),
         attempts: notification.attempts,
@@ -312,6 +350,7 @@ fn write_notification(
 /// Returns an alert that starts and ends at `time`, with its hash in the notification log.
 fn recorded_alert(
     history: &RecordedHistory,
+    aliases: &Aliases,
     index: u32,
     annotations: Text,
     time: Timestamp,
@@ -326,28 +365,23 @@ fn recorded_alert(
         updated_at: time,
         timeout: false,
     };
-    (clean_alert(alert), labels.nflog_hash())
+    (clean_alert(alert, aliases), labels.nflog_hash())
 }
 
-fn clean_alert(alert: Alert) -> Alert {
+fn clean_alert(alert: Alert, aliases: &Aliases) -> Alert {
     let pairs: Vec<_> = alert.annotations.iter().map(|(name, it)| (name, clean_urls(it))).collect();
     let annotations = Labels::from_pairs(pairs);
-    Alert { annotations, generator_url: clean_urls(&alert.generator_url).into(), ..alert }
+    let generator_url = clean_urls(&alert.generator_url).into();
+    Alert { labels: aliases.labels(&alert.labels), annotations, generator_url, ..alert }
 }
 
-fn clean_silence(silence: &Silence) -> Silence {
+fn clean_silence(silence: &Silence, aliases: &Aliases) -> Silence {
     let mut silence = silence.clone();
+    silence.matcher_sets.iter_mut().for_each(|set| *set = aliases.matchers(set));
     for text in silence.annotations.values_mut().chain([&mut silence.comment]) {
         *text = clean_urls(text).into();
     }
     silence
-}
-
-/// Cleans the comment of an acknowledgement's log record.
-fn clean_record(entry: &mut nflog::Entry) {
-    if let Some(nflog::Value::Str(comment)) = entry.receiver_data.get_mut("comment") {
-        *comment = clean_urls(comment);
-    }
 }
 
 /// Keeps only the status code of an error, which may quote a URL or a response.
@@ -358,21 +392,4 @@ fn clean_error(error: &str) -> String {
         None if error.is_empty() => String::new(),
         None => "failed".into(),
     }
-}
-
-/// Reduces each URL in a text to its scheme and host.
-fn clean_urls(text: &str) -> String {
-    let mut out = String::new();
-    let mut rest = text;
-    while let Some((before, after)) = rest.split_once("://") {
-        let (url, after) = after.split_at(after.find(char::is_whitespace).unwrap_or(after.len()));
-        let authority = url.split(['/', '?', '#']).next().unwrap_or_default();
-        let host = authority.rsplit('@').next().unwrap_or_default();
-        out += &format!("{before}://{host}");
-        if host != url {
-            out += &format!("/{MASK}");
-        }
-        rest = after;
-    }
-    out + rest
 }

@@ -69,7 +69,7 @@ fn load_without_files(
 pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, ReplayError> {
     let settings =
         Settings { config_file: Some("recorded.yml".into()), ..Settings::of_recorded(flags) };
-    // The last section of the main file does not load with a masked URL, and no replay needs it.
+    // No replay needs the last section of the main file.
     let (main, _) = split_extensions(text);
     let end = main.find("\nevent_recorder:").map_or(main.len(), |at| at + 1);
     let text = [&main[..end], &text[main.len()..]].concat();

@@ -32,7 +32,7 @@ use super::{
     warnings,
 };
 use crate::{
-    access::{Permission, phone::mask_error},
+    access::Permission,
     alert::Entry,
     decision_log::WAITING,
     group::Group,
@@ -301,7 +301,7 @@ fn receiver_list(
                 });
                 let text = html! {
                     b { "not notified" } ", failing for " (cx.age(*since)) ": "
-                    (short(&mask_error(cx.actor, error), 200)) ". "
+                    (short(&cx.view.config.error_for(cx.actor, error), 200)) ". "
                     a href=(cx.link("/status", &[]) + "#receivers") { "Receiver status" }
                 };
                 ("to bad", "bad", text)

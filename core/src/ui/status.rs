@@ -25,7 +25,6 @@ use super::{
     maintenance, on_call, people, warnings,
 };
 use crate::{
-    access::phone::mask_config,
     cluster::MissingPeer,
     id::RouteId,
     label::{
@@ -413,6 +412,7 @@ fn storage(cx: Context<'_>) -> Markup {
 
 fn configuration(cx: Context<'_>) -> Markup {
     let (loaded, extensions) = (cx.view.metrics.reloaded_at(), cx.view.config.extensions());
+    let [printed_main, printed_extensions] = cx.view.config.printed_for(cx.actor);
     html! {
         details.card #configuration {
             summary {
@@ -421,12 +421,12 @@ fn configuration(cx: Context<'_>) -> Markup {
                 }
             }
             pre.config tabindex="0" role="region" aria-label="Configuration" {
-                code { (highlighted(&mask_config(cx.actor, &cx.view.config.original))) }
+                code { (highlighted(printed_main)) }
             }
             @if extensions.file.is_some() {
                 p { b { "Extensions file" } }
                 pre.config tabindex="0" role="region" aria-label="Extensions file" {
-                    code { (highlighted(&mask_config(cx.actor, &extensions.original))) }
+                    code { (highlighted(printed_extensions)) }
                 }
             }
         }

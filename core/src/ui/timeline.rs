@@ -12,7 +12,6 @@ use super::{
     people,
 };
 use crate::{
-    access::phone::mask_error,
     history::{
         EventKind, GapCause, HistoryFilter, MuteCause, NotificationRecord, RecordedHistory,
         Resolution, on_call::ESCALATION_REASON,
@@ -226,7 +225,13 @@ impl Records<'_> {
         let is_person = duty.is_some_and(|it| it.person.is_some());
         let via = if is_person { format!(" via {}", short(&receiver, 60)) } else { String::new() };
         if !sent.error.is_empty() {
-            let detail = Some(mask_error(self.cx.actor, &history.text(sent.error)).into_owned());
+            let detail = Some(
+                self.cx
+                    .view
+                    .config
+                    .error_for(self.cx.actor, &history.text(sent.error))
+                    .into_owned(),
+            );
             let step = Step::new(at, "bad", format!("Delivery to {name} failed"), via);
             return Some(Step { class: "critical", detail, ..step });
         }

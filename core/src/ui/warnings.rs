@@ -17,7 +17,7 @@ use super::{
     formatting::{long, plural},
     layout::icon,
 };
-use crate::{access::phone::mask_error, health::State, time::Timestamp};
+use crate::{health::State, time::Timestamp};
 
 /// How long a receiver may fail before a warning is shown, since short failures often clear up.
 const GRACE_PERIOD: Duration = Duration::from_secs(120);
@@ -59,7 +59,7 @@ pub(super) fn failing(cx: Context<'_>) -> Vec<Failing> {
             receiver: slot.receiver.clone(),
             since: *since,
             waiting: 0,
-            error: mask_error(cx.actor, error).into(),
+            error: cx.view.config.error_for(cx.actor, error).into(),
         });
         failing.since = failing.since.min(*since);
         failing.waiting += health.waiting;

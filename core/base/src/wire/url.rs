@@ -15,6 +15,7 @@ pub use self::{
     parse::{UrlError, parse_any, parse_http},
     resolve::resolve,
     split::{
-        authority, host, join_host_port, redact, split_authority, split_host_port, split_userinfo,
+        MASKED, authority, host, join_host_port, redact, redact_path, split_authority,
+        split_host_port, split_userinfo,
     },
 };

@@ -178,6 +178,7 @@ impl<'a> Client<'a> {
         redactor.add(&escape_query(self.secret));
         redactor.add(self.key);
         redactor.add(self.refresh);
+        redactor.add_url(&config.token_url);
         let url = url::usable(&config.token_url).map_err(RequestError::Url)?;
         let proxies = Proxies::build(&config.proxy, context.environment)?;
         proxies.secrets().for_each(|secret| redactor.add(secret));

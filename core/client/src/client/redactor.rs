@@ -3,7 +3,7 @@
 use alloc::{string::String, vec::Vec};
 
 use super::Secret;
-use crate::wire::url::escape_query;
+use crate::wire::url::{decode, escape_query, split_authority, split_userinfo};
 
 /// Maximum bytes of a receiver's response in an error message; the rest is replaced by an ellipsis.
 /// Responses usually state the cause first, and the message is stored per delivery and logged.
@@ -13,6 +13,16 @@ pub const ERROR_DETAIL_BYTES_MAX: usize = 1024;
 const SECRET_BYTES_MIN: usize = 4;
 /// The minimum length of a redacted URL path and query, which may be as harmless as `/alerts`.
 const PATH_BYTES_MIN: usize = 8;
+
+/// The lengths from which a word may be a key: any word, and one that is not only letters.
+const WORD_BYTES_MIN: usize = 12;
+const MIXED_WORD_BYTES_MIN: usize = 6;
+
+/// Returns whether a part of a setting may be a key, and is not a word that any error can have.
+pub fn may_be_key(word: &str) -> bool {
+    let is_mixed = !word.bytes().all(|byte| byte.is_ascii_lowercase());
+    word.len() >= if is_mixed { MIXED_WORD_BYTES_MIN } else { WORD_BYTES_MIN }
+}
 
 /// The secrets to redact from the errors of one request.
 #[derive(Clone, Debug, Default)]
@@ -26,7 +36,8 @@ impl Redactor {
         }
     }
 
-    /// Adds a URL, and separately its path and query, which servers tend to echo.
+    /// Adds a URL, and separately the parts that servers tend to echo: its path with the query, its
+    /// credentials, and the values of its query.
     pub fn add_url(&mut self, url: &str) {
         self.add(url);
         let Some((_, rest)) = url.split_once("://") else { return };
@@ -34,6 +45,19 @@ impl Redactor {
             && rest.len() - at >= PATH_BYTES_MIN
         {
             self.add(&rest[at..]);
+        }
+        let (authority, tail) = split_authority(rest);
+        let (userinfo, _) = split_userinfo(authority);
+        let query = tail.split_once('?').map(|(_, query)| query);
+        if userinfo.is_none() && query.is_none() {
+            return;
+        }
+        let credentials = userinfo.into_iter().flat_map(|userinfo| userinfo.splitn(2, ':'));
+        let pairs = query.into_iter().flat_map(|query| query.split(['&', '#']));
+        let values = pairs.map(|pair| pair.split_once('=').map_or(pair, |(_, value)| value));
+        for part in credentials.chain(values.filter(|value| may_be_key(value))) {
+            self.add(part);
+            self.add(&decode(part.as_bytes()));
         }
     }
 

@@ -26,15 +26,9 @@ const SEE_OTHER_WAIT: Duration = Duration::from_secs(5);
 /// The header that [`Redirects`] adds to the result of a request that was accepted with 303.
 const SEE_OTHER: &str = "campana-see-other";
 
-/// Headers that carry credentials, which are sent only to the original host and its subdomains.
-const CREDENTIAL_HEADERS: [&str; 6] = [
-    "authorization",
-    "cookie",
-    "cookie2",
-    "proxy-authorization",
-    "proxy-authenticate",
-    "www-authenticate",
-];
+/// The headers that another host gets, besides those of the body. Any other may carry a secret.
+const PUBLIC_HEADERS: [&str; 5] =
+    ["accept", "accept-encoding", "accept-language", "traceparent", "user-agent"];
 
 /// Headers that describe a body.
 const BODY_HEADERS: [&str; 4] =
@@ -279,8 +273,8 @@ impl Exchange {
     /// it is not a redirect, it has no `Location`, or redirects are disabled.
     ///
     /// A 303 is followed with GET. 307 and 308 repeat the request. So do 301 and 302 on the same
-    /// host, as for a server that moved to TLS: a GET would lose the body. Credentials are sent
-    /// only to the host of `first`, the request that began the chain, and to its subdomains.
+    /// host, as for a server that moved to TLS: a GET would lose the body. Credentials and
+    /// custom headers are sent only to the host of `first`, the request that began the chain.
     ///
     /// [`Redirects`] also handles the failure of a request that follows a 303.
     ///
@@ -334,7 +328,7 @@ impl Exchange {
             Err(why) => return Some(Err(failure(format!("failed to follow a redirect: {why}")))),
         };
         let mut next = self.clone();
-        let mut dropped = Vec::new();
+        let is_in = |list: &[&str], name: &str| list.contains(&&*name.to_ascii_lowercase());
         let (from, to) = (host(self.url.expose()), host(&url));
         let drops_body =
             response.status == 303 || self.is_query() || (from, to) == APPS_SCRIPT_HOSTS;
@@ -343,7 +337,7 @@ impl Exchange {
             if next.method != "HEAD" {
                 next.method = "GET";
             }
-            dropped.extend(BODY_HEADERS);
+            next.headers.retain(|(name, _)| !is_in(&BODY_HEADERS, name));
         } else if response.status < 307 && !from.eq_ignore_ascii_case(to) {
             let message = format!(
                 "status {} redirects to {to}, possibly a login page, so nothing was delivered; \
@@ -352,10 +346,10 @@ impl Exchange {
             );
             return Some(Err(failure(message)));
         }
-        if !trusts(host(first.url.expose()), host(&url)) {
-            dropped.extend(CREDENTIAL_HEADERS);
+        if !host(first.url.expose()).eq_ignore_ascii_case(to) {
+            next.headers
+                .retain(|(name, _)| is_in(&PUBLIC_HEADERS, name) || is_in(&BODY_HEADERS, name));
         }
-        next.headers.retain(|(name, _)| !dropped.iter().any(|d| name.eq_ignore_ascii_case(d)));
         next.url = Secret::new(url);
         Some(Ok(next))
     }
@@ -389,17 +383,6 @@ fn login_error(request: &Exchange) -> SendError {
 
 const fn failure(message: String) -> SendError {
     SendError { kind: SendErrorKind::Connection, message }
-}
-
-/// Returns whether `other` may receive the credentials for `origin`: it is the same host or a
-/// subdomain.
-fn trusts(origin: &str, other: &str) -> bool {
-    let origin = origin.to_ascii_lowercase();
-    let other = other.to_ascii_lowercase();
-    let is_subdomain = other.strip_suffix(&*origin).is_some_and(|rest| rest.ends_with('.'));
-    // An IP address has no subdomains.
-    let is_name = !origin.starts_with('[') && origin.bytes().any(|b| b.is_ascii_alphabetic());
-    origin == other || (is_subdomain && is_name)
 }
 
 #[cfg(test)]
@@ -461,10 +444,10 @@ mod tests {
                 (next.method, next.url.expose(), &*next.body),
                 ("POST", "http://x/", &b"body"[..])
             );
-            assert_eq!(names(&next), ["Content-Type", "User-Agent", "X-Own"]);
+            assert_eq!(names(&next), ["Content-Type", "User-Agent"]);
             // Dropped credentials are not restored on a redirect back to the original host.
             let back = next.redirected(&first, &response(307, "https://h/")).expect("followed");
-            assert_eq!(names(&back.expect("a target")), ["Content-Type", "User-Agent", "X-Own"]);
+            assert_eq!(names(&back.expect("a target")), ["Content-Type", "User-Agent"]);
         }
     }
 
@@ -636,13 +619,15 @@ mod tests {
     }
 
     #[test]
-    fn credentials_are_limited_to_the_host_and_its_subdomains() {
-        let trusts = |a: &str, b: &str| trusts(host(a), host(b));
-        assert!(
-            trusts("http://a.b/", "https://u:p@A.b:1/x") && trusts("http://a.b", "http://x.a.b")
-        );
-        assert!(!trusts("http://a.b/", "http://xa.b/") && !trusts("http://x.a.b/", "http://a.b/"));
-        assert!(!trusts("http://1.2.3.4/", "http://9.1.2.3.4/"));
-        assert!(trusts("http://[::1]:1/", "http://[::1]:2/"));
+    fn only_the_configured_host_gets_secret_headers() {
+        let first = exchange("https://a.b/");
+        let names_at = |location| {
+            let next = first.redirected(&first, &response(307, location)).expect("followed");
+            names(&next.expect("a target")).join(" ")
+        };
+        assert_eq!(names_at("https://A.b:1/x"), "Content-Type User-Agent Authorization X-Own");
+        for other in ["https://x.a.b/", "https://xa.b/", "https://b/"] {
+            assert_eq!(names_at(other), "Content-Type User-Agent");
+        }
     }
 }

@@ -13,7 +13,8 @@ use crate::{
     yaml::{Abort, Cursor, Out},
 };
 
-/// A non-secret `http` or `https` URL; empty if unset. A password in it is shown as `xxxxx`.
+/// A non-secret `http` or `https` URL; empty if unset. Its credentials and query are shown as
+/// `xxxxx`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Url(pub String);
 
@@ -146,6 +147,12 @@ impl Field for Smarthost {
             if text.is_empty() {
                 *self = Self::default();
                 return Ok(());
+            }
+            if text.contains('@') {
+                let error = "the address must be host:port without credentials, such as \
+                             mail.local:25; set auth_username and auth_password instead";
+                // Only an address that is invalid anyway is refused.
+                Self::parse(text).map_err(|_| at.fail(error))?;
             }
             *self = Self::parse(text)
                 .map_err(|error| at.fail(format!("{error}; write for example mail.local:25")))?;

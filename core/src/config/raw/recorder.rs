@@ -145,9 +145,6 @@ impl WebhookOutput {
         if self.url.0.is_empty() {
             return fail("requires a url");
         }
-        if self.url.0.is_masked() {
-            return fail("requires an absolute http(s) url");
-        }
         if self.batch_max_events < 0 || self.batch_max_bytes < 0 {
             return Err(at.fail("event_recorder webhook batch settings cannot be negative"));
         }

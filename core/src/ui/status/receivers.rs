@@ -5,7 +5,7 @@ use alloc::{collections::BTreeSet, vec::Vec};
 use maud::{Markup, html};
 
 use crate::{
-    access::{Permission, phone::mask_error},
+    access::Permission,
     config::Receiver,
     decision_log::IntegrationId,
     health::{Health, IntegrationKey, State},
@@ -99,7 +99,7 @@ impl<'a> Row<'a> {
                     (part(self.count(|it| matches!(it, State::Fails { .. }))))
                 }
                 p.err {
-                    (short(&mask_error(cx.actor, error), 300))
+                    (short(&cx.view.config.error_for(cx.actor, error), 300))
                     @if let Some(at) = health.paused(cx.now) { ". Next attempt " (cx.wait(at)) "." }
                 }
             } @else { span.to { @match self.count(|it| *it == State::Works) {

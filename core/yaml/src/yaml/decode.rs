@@ -142,8 +142,7 @@ impl<'a> Cursor<'a> {
         let found = match &self.node.value {
             Value::Map(_) => String::from("!!map"),
             Value::List(_) => String::from("!!seq"),
-            // Do not show the value: a scalar in place of a map may be the secret itself.
-            Value::Scalar(scalar) if self.path().contains("http_config") && wanted == "a map" => {
+            Value::Scalar(scalar) if self.may_be_secret(&scalar.text, wanted) => {
                 scalar.resolve().tag().to_string()
             }
             Value::Scalar(scalar) => {
@@ -159,6 +158,16 @@ impl<'a> Cursor<'a> {
             }
         };
         self.note(format!("cannot unmarshal {found} into {wanted}; {hint}"));
+    }
+
+    /// Returns whether a scalar in place of a map or a list may be a secret: one of a client's
+    /// credentials or headers, or a key that is joined with its value.
+    fn may_be_secret(&self, text: &str, wanted: &str) -> bool {
+        let path = self.path();
+        let has_secrets = ["http_config", "headers", "oauth2", "sigv4", "users"];
+        matches!(wanted, "a map" | "a list")
+            && (has_secrets.iter().any(|key| path.contains(key))
+                || wanted == "a map" && text.contains([':', '=', ' ']))
     }
 
     fn value(&self, key: &'a Node, node: &'a Node, path: &Arc<str>) -> Self {
@@ -193,16 +202,16 @@ impl<'a> Cursor<'a> {
             if key.is_overridden(&entries[i + 1..]) {
                 continue;
             }
+            if !keys.contains(&name) {
+                of_key.note(unknown_key(name, keys, value.is_null() && !path.is_empty()));
+                continue;
+            }
             if is_merged {
                 // An overridden entry does not count as a duplicate.
             } else if let Some(first) = seen.insert(name, key.line) {
                 of_key.note(format!(
                     "field {name} already set; it is on line {first} as well, keep one of them"
                 ));
-                continue;
-            }
-            if !keys.contains(&name) {
-                of_key.note(format!("field {name} not found; {}", hint(name, keys)));
                 continue;
             }
             visit(name, self.value(key, value, &path))?;
@@ -349,6 +358,25 @@ impl Node {
 /// only to maps with fixed keys; in other maps every duplicate key is an error.
 fn is_replaced(key: &Node, later: &[(Node, Node)]) -> bool {
     later.iter().any(|(next, _)| (key.is_merged || next.is_merged) && key.text() == next.text())
+}
+
+/// Describes an unknown key without quoting what may be a secret. In `{token:abc}` the value is a
+/// part of the key, and in `{token: a,bc}` its end is a key of its own, which `lacks_value`.
+fn unknown_key(name: &str, keys: &[&str], lacks_value: bool) -> String {
+    let word_end = name.find(|c: char| c.is_ascii() && !c.is_alphanumeric() && !"_-".contains(c));
+    let (word, rest) = name.split_at(word_end.unwrap_or(name.len()));
+    match (closest(word, keys), rest.is_empty()) {
+        (Some(key), false) => {
+            format!("field {word}... not found; write `{key}: ` before the value")
+        }
+        (Some(_), true) => format!("field {name} not found; {}", hint(name, keys)),
+        (None, true) if !lacks_value => format!("field {name} not found; {}", hint(name, keys)),
+        (None, _) => format!(
+            "field not found; its name is not shown, because it may be a part of a value that \
+             needs quotes; valid keys: {}",
+            keys.join(", ")
+        ),
+    }
 }
 
 /// Returns a hint for an unknown key: the closest valid key, or the list of all.

@@ -1,7 +1,6 @@
 //! Splitting of URLs into their parts, without validation.
 
 use alloc::{
-    borrow::ToOwned as _,
     format,
     string::{String, ToString as _},
 };
@@ -45,15 +44,35 @@ pub fn join_host_port(host: &str, port: u16) -> String {
     }
 }
 
-/// Returns a URL with its password, if any, masked.
+/// What a masked part of a URL shows. Unlike `<secret>`, it is valid there.
+pub const MASKED: &str = "xxxxx";
+
+/// Returns a URL with its credentials, query and fragment masked. The scheme is optional.
 pub fn redact(url: &str) -> String {
-    let Some((scheme, rest)) = url.split_once("://") else { return url.to_owned() };
-    let (authority, tail) = split_authority(rest);
-    let (userinfo, host) = split_userinfo(authority);
-    match userinfo.and_then(|userinfo| userinfo.split_once(':')) {
-        Some((user, _)) => format!("{scheme}://{user}:xxxxx@{host}{tail}"),
-        None => url.to_owned(),
+    let (origin, tail) = redacted_origin(url);
+    match tail.find(['?', '#']) {
+        Some(at) => format!("{origin}{}{MASKED}", &tail[..=at]),
+        None => origin + tail,
     }
+}
+
+/// As [`redact`], and masks the path too.
+pub fn redact_path(url: &str) -> String {
+    let (origin, tail) = redacted_origin(url);
+    if matches!(tail, "" | "/") { origin + tail } else { format!("{origin}/{MASKED}") }
+}
+
+/// Splits a URL after its authority, whose credentials are masked.
+fn redacted_origin(url: &str) -> (String, &str) {
+    let is_scheme = |at: &usize| !url[..*at].contains(['/', '?', '#', '@']);
+    let (scheme, rest) = url.split_at(url.find("://").filter(is_scheme).map_or(0, |at| at + 3));
+    let (authority, tail) = split_authority(rest);
+    let origin = match split_userinfo(authority) {
+        (Some(user), host) if user.contains(':') => format!("{scheme}{MASKED}:{MASKED}@{host}"),
+        (Some(_), host) => format!("{scheme}{MASKED}@{host}"),
+        (None, host) => format!("{scheme}{host}"),
+    };
+    (origin, tail)
 }
 
 fn split_port(authority: &str) -> (&str, &str) {

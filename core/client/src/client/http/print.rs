@@ -118,7 +118,7 @@ fn oauth2(config: &OAuth2) -> Out {
     let keys = ["refresh_token", "refresh_token_file"];
     secret_source(&mut fields, keys, config.refresh_token.as_ref());
     fields.texts("scopes", &config.scopes);
-    fields.put("token_url", Out::text(&config.token_url));
+    fields.put("token_url", Out::text(&url::redact(&config.token_url)));
     if !config.endpoint_params.is_empty() {
         let params = config.endpoint_params.iter().map(|(name, value)| (name, Out::text(value)));
         fields.put("endpoint_params", Out::sorted(params));

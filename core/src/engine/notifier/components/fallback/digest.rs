@@ -159,7 +159,8 @@ impl Digest {
         else {
             return format!("{name} was failing temporarily, so you were notified instead");
         };
-        let mut time = String::new();
+        // The fallback has other readers than the settings of the failed receiver.
+        let (mut time, error) = (String::new(), cx.state.config.public_error(error));
         write_millis(&mut time, Stamp::utc(since));
         format!("{name} has been failing since {time}, so you are notified instead: {error}")
     }
