@@ -10,6 +10,7 @@ mod conformance;
 mod crash;
 mod ctl;
 mod dedup_check;
+mod defaults;
 mod embedding;
 mod extensions;
 mod faults;

@@ -6,7 +6,7 @@ use std::{
     path::Path,
     process::Command,
     thread,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
 use campana_tests::{
@@ -36,7 +36,7 @@ fn campana_std_migrates_from_alertmanager_and_back() {
     moves(&built_program("campana-std"));
 }
 
-/// Follows docs/KUBERNETES.md: the export replaces the files of a member that is still running.
+/// Follows docs/KUBERNETES.md: only the program changes.
 #[test]
 #[ignore = "needs Alertmanager"]
 fn the_rollback_of_a_member_and_a_second_migration_lose_and_revive_no_silence() {
@@ -64,8 +64,6 @@ fn the_rollback_of_a_member_and_a_second_migration_lose_and_revive_no_silence() 
         )
     };
     let mut expected = BTreeSet::from([add_silence(&member)]);
-    let export = ["--storage.path=data", "--storage.export=data"];
-    Output::of(Command::new(&campana).current_dir(&homes[0]).args(export)).success();
     assert_eq!(member.stop(), Ok(0));
 
     let mut member = start(&tool("alertmanager"), 0);
@@ -74,31 +72,75 @@ fn the_rollback_of_a_member_and_a_second_migration_lose_and_revive_no_silence() 
     assert_eq!((&ids(&member), &ids(&peer)), (&expected, &expected));
     assert_eq!(peer.stop(), Ok(0));
 
-    let manual = include_str!("../../../docs/KUBERNETES.md");
-    let script = manual.split("sh -c '").nth(1).and_then(|it| it.split('\'').next());
-    let script = script.expect("the manual has it").replace("/alertmanager", "data");
-    Output::of(Command::new("sh").current_dir(&homes[0]).args(["-c", &script])).success();
     assert_eq!(member.stop(), Ok(0));
     assert_eq!(ids(&start(&campana, 0)), expected);
 }
 
+/// Returns a launcher for the directory `name`, whose expired silences are forgotten after 2 s.
+fn forgetful(executable: &Path, directory: &Path, name: &str) -> Launcher {
+    Launcher::new(executable, directory)
+        .config("{route: {receiver: r}, receivers: [{name: r}]}")
+        .path("--storage.path", &directory.join(name))
+        .flags(["--data.retention=2s", "--data.maintenance-interval=1s"])
+}
+
 #[test]
-fn a_second_migration_reports_the_newer_files_that_it_skips() {
+fn a_start_merges_only_later_changes_and_keeps_them_through_a_crash() {
     let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
-    let config = "{route: {receiver: r}, receivers: [{name: r}]}";
-    let launcher = Launcher::new(&campana, &directory).config(config);
-    assert_eq!(launcher.start().stop(), Ok(0));
-    let later = SystemTime::now() + Duration::from_secs(3600);
-    for (newer, older) in [("silences", "nflog"), ("nflog", "silences")] {
-        for (name, at) in [(newer, later), (older, SystemTime::UNIX_EPOCH)] {
-            let file = fs::File::create(directory.path().join("data").join(name));
-            file.and_then(|it| it.set_len(1).and(it.set_modified(at))).expect("it is writable");
-        }
-        let log = launcher.start().log().join("\n");
-        let has = |name| log.contains(&format!("data/{name} hint="));
-        assert!(has(newer) && !has(older), "{log}");
-        assert!(!log.contains("ERROR") && !log.contains("failed"), "{log}");
-    }
+    let (directory, file) = (directory.path(), directory.path().join("data/silences"));
+    let [own, other] = ["data", "other"].map(|name| forgetful(&campana, directory, name));
+    // Another server and its export stand in for Alertmanager.
+    let run_alertmanager = || {
+        let mut server = other.start();
+        let id = add_silence(&server);
+        assert_eq!(server.stop(), Ok(0));
+        let export = ["--storage.path=other", "--storage.export=data"];
+        Output::of(Command::new(&campana).current_dir(directory).args(export)).success();
+        id
+    };
+    let has = |bytes: &[u8], id: &str| String::from_utf8_lossy(bytes).contains(id);
+    let old = run_alertmanager();
+    let stale = fs::read(&file).expect("exported");
+    let mut server = own.start();
+    expire(&server, &old);
+    let kept = add_silence(&server);
+    wait("the file follows a running server", || {
+        let bytes = fs::read(&file).expect("it is replaced atomically");
+        has(&bytes, &kept) && !has(&bytes, &old)
+    });
+    assert_eq!(server.stop(), Ok(0));
+    assert_eq!(fs::read(directory.join("data/silences.original")).expect("kept"), stale);
+
+    // An earlier release leaves a stale file, and no copy.
+    fs::remove_file(directory.join("data/silences.original")).expect("it exists");
+    let new = run_alertmanager();
+    assert!(has(&fs::read(&file).expect("exported"), &old));
+    let mut server = own.clone().flags(["--no-storage.journal"]).start();
+    server.wait_lines(&["Imported", "file=silences entries=1"]);
+    server.kill();
+    fs::write(&file, "damaged").expect("writable");
+    let server = own.start();
+    server.wait_lines(&["level=WARN", "Reading Alertmanager's file failed"]);
+    let ids = BTreeSet::from_iter(silences(&server).iter().map(|it| it["id"].to_string()));
+    assert_eq!(ids, BTreeSet::from([kept, new].map(|id| format!("{id:?}"))));
+}
+
+#[test]
+#[ignore = "needs Alertmanager"]
+fn a_silence_that_alertmanager_has_expired_and_forgotten_stays_away() {
+    let directory = campana_tests::tempdir();
+    let [alertmanager, campana] = [tool("alertmanager"), built_program("campana")]
+        .map(|executable| forgetful(&executable, directory.path(), "data"));
+    assert_eq!(alertmanager.start().stop(), Ok(0));
+    let mut server = campana.start();
+    let [ended, kept] = [(); 2].map(|()| add_silence(&server));
+    assert_eq!(server.stop(), Ok(0));
+    let mut server = alertmanager.start();
+    expire(&server, &ended);
+    wait("Alertmanager forgets it", || silences(&server).len() == 1);
+    assert_eq!(server.stop(), Ok(0));
+    let left = silences(&campana.start());
+    assert!(left.len() == 1 && left[0]["id"] == kept, "{left:?}");
 }
 
 fn moves(campana: &Path) {
@@ -126,8 +168,11 @@ fn moves(campana: &Path) {
     thread::sleep(Duration::from_millis(300));
     let before = silences(&program);
     assert_eq!(program.stop(), Ok(0));
-    let files = || ["silences", "nflog"].map(|name| fs::read(theirs.join(name)).expect("written"));
-    let originals = files();
+    let files = |ending: &str| {
+        let read = |name| fs::read(theirs.join(format!("{name}{ending}"))).expect("written");
+        ["silences", "nflog"].map(read)
+    };
+    let originals = files("");
 
     // campana imports the files, and logs that it did.
     let launcher = Launcher::new(campana, &directory).flags(["--dispatch.warm-up=0s"]);
@@ -143,12 +188,28 @@ fn moves(campana: &Path) {
     let after = silences(&program);
     assert_eq!(after.len(), 3);
     assert_eq!(program.stop(), Ok(0));
-    assert_eq!(files(), originals, "the originals are left alone");
+    assert_eq!(files(".original"), originals, "the originals are kept");
     let mut program = launcher.start();
-    assert!(!program.log().join("\n").contains("Imported"), "they are read once");
-    assert!(!program.log().join("\n").contains("not imported again"));
+    assert!(!program.log().join("\n").contains("Imported"), "nothing has changed");
     assert_eq!(silences(&program), after);
     program.kill();
+
+    // Alertmanager runs on the same directory, and campana takes over what it has sent.
+    let mut program = alertmanager.start();
+    assert_eq!(silences(&program), after);
+    let other = String::from_utf8_lossy(ALERTS).replace("Told", "Other");
+    post(&program, "/api/v2/alerts", ALERTS);
+    post(&program, "/api/v2/alerts", other.as_bytes());
+    wait_count(&sink, 2);
+    thread::sleep(Duration::from_millis(300));
+    assert_eq!(program.stop(), Ok(0));
+    let mut program = launcher.start();
+    program.wait_lines(&["Imported", "file=nflog entries=1"]);
+    post(&program, "/api/v2/alerts", other.as_bytes());
+    thread::sleep(Duration::from_secs(3));
+    assert_eq!(sink.count(), 2, "no duplicate is sent");
+    assert_eq!(program.stop(), Ok(0));
+    assert_eq!(files(".original"), originals, "the originals are kept once");
 
     // Export the state and return to Alertmanager.
     let export = ["--storage.path=data", "--storage.export=home"];
@@ -162,7 +223,7 @@ fn moves(campana: &Path) {
     assert_eq!(silences(&program), after);
     post(&program, "/api/v2/alerts", ALERTS);
     thread::sleep(Duration::from_secs(3));
-    assert_eq!(sink.count(), 1, "no duplicate is sent");
+    assert_eq!(sink.count(), 2, "no duplicate is sent");
 }
 
 /// Creates a silence, and returns its ID.

@@ -124,6 +124,10 @@ fn the_reload_script_fails_unless_the_server_can_load_its_files() {
         assert!(output.code == 1 && output.text().contains(error), "{output:?}");
         write(name, &valid);
     }
+    // The check fails for this, but the server only warns.
+    write("more.yml", "receivers: [{name: a, on_failure: {receiver: b}}, {name: b}]");
+    assert!(reload().success().contains("fallback notifies nobody"));
+    write("more.yml", extensions);
     reload().success();
     assert!(server.wait_log("Reload requested", Duration::from_secs(30)), "{:#?}", server.log());
 }

@@ -40,14 +40,15 @@ fn unusable_files_are_reported_everywhere(executable: &Path) {
         (json!({"tls_config": {"ca_file": "none.pem"}}), true, "none.pem"),
         (json!({"tls_config": {"ca_file": "token"}}), true, "tls_config"),
     ] {
+        let is_invalid = http["tls_config"]["ca_file"] == "token";
         write("config.yml", &with(http));
         for path in ["/-/reload?dry_run=true", "/-/reload"] {
             let (status, text) = request(&server, "POST", path);
             assert!((status != 200) == is_refused && text.contains(part), "{path}: {text}");
         }
-        for (flag, code) in [("--strict", i32::from(is_refused)), ("--no-strict", 0)] {
+        for (flag, code) in [("--strict", is_refused), ("--no-strict", is_invalid)] {
             let output = ctl(&directory, &["check-config", flag, "config.yml"]);
-            assert!(output.code == code && output.text().contains(part), "{output:?}");
+            assert!(output.code == i32::from(code) && output.text().contains(part), "{output:?}");
         }
     }
     assert!(request(&server, "GET", "/api/v2/status").1.contains("password_file"));
@@ -55,7 +56,7 @@ fn unusable_files_are_reported_everywhere(executable: &Path) {
     assert_eq!(request(&server, "POST", "/-/reload"), (200, String::new()));
     for flag in ["--web.config.file=token", "--cluster.tls-config=token"] {
         let output = ctl(&directory, &["check-config", "--strict", flag, "config.yml"]);
-        assert!(output.code == 1 && output.out.contains("FAILED: token:1:"), "{output:?}");
+        assert!(output.code == 1 && output.out.contains("settings: token:1:"), "{output:?}");
     }
 }
 

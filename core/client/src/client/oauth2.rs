@@ -24,7 +24,7 @@ use super::{
     files::Files,
     http::{JWT_BEARER, OAuth2},
     proxy::Proxies,
-    redactor::Redactor,
+    redactor::{Redactor, may_be_key},
     secret_cache::{Account, Exclusive, SecretCache},
     url,
 };
@@ -179,6 +179,8 @@ impl<'a> Client<'a> {
         redactor.add(self.key);
         redactor.add(self.refresh);
         redactor.add_url(&config.token_url);
+        let params = config.endpoint_params.iter().map(|(_, value)| value);
+        params.filter(|value| may_be_key(value)).for_each(|value| redactor.add(value));
         let url = url::usable(&config.token_url).map_err(RequestError::Url)?;
         let proxies = Proxies::build(&config.proxy, context.environment)?;
         proxies.secrets().for_each(|secret| redactor.add(secret));

@@ -14,7 +14,7 @@ use super::{
     http::{Auth, TextSource},
     outcome::fail,
     proxy::Proxies,
-    redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
+    redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, may_be_key, shorten},
     url::Target,
 };
 use crate::time::Timestamp;
@@ -263,6 +263,7 @@ fn add_configured(
     for (name, header) in &http.headers {
         let name: Arc<str> = canonical(name).into();
         for value in &header.values {
+            value.split(' ').filter(|word| may_be_key(word)).for_each(|word| redactor.add(word));
             headers.push((name.clone(), Secret::new(value.clone())));
         }
         for secret in &header.secrets {

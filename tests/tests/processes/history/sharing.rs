@@ -178,6 +178,49 @@ fn nothing_that_ended_before_since_is_shared() {
 }
 
 #[test]
+fn a_bundle_has_no_url_of_a_label_and_replays() {
+    let config = "
+route:
+  receiver: a
+  group_by: [instance]
+  routes:
+  - {matchers: ['instance=~\".*/cart.*\"'], receiver: b, group_by: ['...'], repeat_interval: 20m}
+  - {match: {instance: 'https://shop.example/pay?key=s3cret'}, receiver: b}
+inhibit_rules:
+- {source_match_re: {instance: '.*/down.*'}, target_matchers: [alertname=Slow]}
+receivers: [{name: a, log_configs: [{}]}, {name: b, log_configs: [{}]}]";
+    let urls =
+        ["s3cret@shop.example/cart", "shop.example/pay?key=s3cret", "shop.example/?a=s3cret"]
+            .into_iter()
+            .chain([
+                "shop.example/?b=s3cret",
+                "shop.example/quiet/s3cret",
+                "shop.example/down/s3cret",
+            ])
+            .chain(["shop.example/exact/s3cret", "shop.example/cart/early"]);
+    let urls = Vec::from_iter(urls.map(|url| format!("https://{url}")));
+    let labels = |index: usize| [("alertname", "Probe"), ("instance", &*urls[index])];
+    let mut recording = Recording::begin(config, 3 * 3600);
+    recording.fire(&labels(7)).at(60).resolve(&labels(7)).at(7000);
+    recording.silence("instance=~\".*quiet.*\"", "ops", "work");
+    recording.silence(&format!("instance=\"{}\"", urls[6]), "ops", "work");
+    (0..7).for_each(|index| _ = recording.fire(&labels(index)));
+    recording.fire(&[("alertname", "Slow")]);
+    let since = recording.at(7200).since_now();
+    recording.at(7400).resolve(&labels(2)).at(8000).resolve(&labels(5)).at(3 * 3600);
+    let directory = recording.stop();
+    let (directory, bundle) = (directory.path(), directory.path().join("bundle"));
+    for (since, has_early) in [("--since=4h", true), (&since, false)] {
+        run(directory, directory, &["bundle", &bundle.to_string_lossy(), since]);
+        let text = String::from_utf8_lossy(&fs::read(&bundle).expect("a bundle")).into_owned();
+        assert!(text.contains("https://shop.example/<secret-") && !text.contains(MARKER), "{text}");
+        assert_eq!(text.contains("<secret-1>"), has_early, "{text}");
+        let replay = |history: &Path| run(directory, history, &["replay", since]);
+        assert_eq!(replay(&bundle), replay(directory));
+    }
+}
+
+#[test]
 fn a_bundle_that_begins_inside_a_real_recording_replays() {
     let directory = campana_tests::tempdir();
     let (directory, recorded) = (directory.path(), afternoon("campana"));

@@ -237,6 +237,7 @@ fn a_check_fails_if_it_could_not_check() {
     assert!(check(directory, same, &[], "").contains("history covers 1h of the 1w asked for"));
     check(directory, same, &["--since=100m"], "");
     check(directory, same, &["--since=3h"], "less than half of --since");
+    check(directory, same, &[], "less than half of --since");
     check(directory, same, &["--since=3h", "--allow-partial-history"], "");
     let out = check(directory, same, &["--since=10m", "--allow-partial-history"], "no alert");
     assert!(out.contains("NOTHING WAS COMPARED"), "{out}");
