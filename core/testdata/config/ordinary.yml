@@ -175,7 +175,7 @@ route: {receiver: teams}
 receivers: [{name: teams, msteams_configs: [{webhook_url: 'https://x.webhook.office.com/webhookb2/a'}]}]
 ---
 route: {receiver: teams}
-receivers: [{name: teams, msteamsv2_configs: [{webhook_url: 'https://x.logic.azure.com/workflows/a', send_resolved: true}]}]
+receivers: [{name: teams, msteamsv2_configs: [{webhook_url: 'https://x.api.powerplatform.com/workflows/a', send_resolved: true}]}]
 ---
 route: {receiver: webex}
 receivers: [{name: webex, webex_configs: [{room_id: r, http_config: {authorization: {credentials: t}}}]}]

@@ -149,6 +149,10 @@ fn recorded_outcomes_agree() {
                 let phrase = phrase.rsplit_once(": ").map_or(phrase, |(_, phrase)| phrase);
                 let phrase = phrase.split(" in type ").next().unwrap();
                 let phrase = phrase.split(" into config").next().unwrap();
+                // Alertmanager quotes a key that is joined with its value, and campana must not.
+                let is_joined = phrase.starts_with("field ") && phrase.contains(':');
+                assert!(!(is_joined && error.to_string().contains(phrase)), "case {number}");
+                let phrase = if is_joined { "field not found" } else { phrase };
                 assert!(error.to_string().contains(phrase), "case {number}: {error}\n{phrase}");
             }
         }
