@@ -58,6 +58,7 @@ use crate::{
     alert::{Alert, Entry},
     cow::{Snapshot, Sorted},
     health, nflog, silence,
+    time::Timestamp,
 };
 
 /// The name of the checkpoint in the data directory.
@@ -105,6 +106,9 @@ pub struct Saved {
     /// Whether a journal was replayed, so that a checkpoint is due soon.
     #[serde(skip)]
     pub is_replayed: bool,
+    /// The log entries after this time come from Alertmanager's file, which has no alerts.
+    #[serde(skip)]
+    pub merged_after: Option<Timestamp>,
 }
 
 /// A [history](crate::history) file found at startup.

@@ -94,7 +94,7 @@ fn the_printed_files_keep_the_references_and_load_without_variables() {
         ("email_configs: [{to: a@b, from: a@b, smarthost: $A}]", "a:4711", "smarthost: ${env:A}"),
         ("telegram_configs: [{bot_token: t, chat_id: $A}]", "4711", "chat_id: ${env:A}"),
         ("opsgenie_configs: [{api_key: k, api_url: $A}]", "http://a/4711", "api_url: ${env:A}"),
-        ("ntfy_configs: [{topic: t, api_url: 'http://u:4711@${env:A}'}]", "a", "u:xxxxx@${env:A}"),
+        ("ntfy_configs: [{topic: t, api_url: 'http://u:4711@${env:A}'}]", "a", "x:xxxxx@${env:A}"),
         ("ntfy_configs: [{topic: '4711${env:A}'}]", "4711", "topic: <secret>"),
         ("matrix_configs: [{api_url: 'http://a', access_token: t, room_id: $A}]", "!4711", "id: $"),
         ("twilio_configs: [{account_sid: a, auth_token: t, from: $A, to: $A}]", "+4711", "- ${env"),
@@ -112,6 +112,7 @@ fn the_printed_files_keep_the_references_and_load_without_variables() {
 
 /// Returns the warnings, with `!` before those that fail a strict check.
 fn warnings(main: &str, more: &str) -> Vec<String> {
+    let more = if more.is_empty() { "{}" } else { more };
     let text = join_extensions(main.as_bytes(), "x", more.as_bytes());
     let config = load_config(&text, &Settings::default()).expect("valid");
     let sign = |it| if config.untold.contains(it) { "!" } else { "" };

@@ -130,6 +130,7 @@ impl Engine {
         ];
         // Alertmanager's files contain no alerts, so in that case a missing alert proves nothing.
         let has_alerts = !saved.alerts.is_empty() || !saved.groups.is_empty();
+        let has_alerts = has_alerts && saved.merged_after.is_none();
         self.state.restore_silences(now.wall, saved.silences);
         self.dispatcher.start(now.wall, &self.state);
         let ignored: Vec<silence::Id> = self
@@ -149,6 +150,8 @@ impl Engine {
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         let logged_at =
             self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);
+        // Like those of a peer, Alertmanager's entries are newer than the stored alerts.
+        let logged_at = saved.merged_after.unwrap_or(logged_at);
         self.nflog.mark_refired(now.wall, |_| true);
         let RestoredAlerts { ids: restored, stopped_at } =
             self.state.restore_alerts(now.wall, saved.alerts, &saved.groups, logged_at);

@@ -85,6 +85,7 @@ impl Recovery {
         let merged = merge_newer(&mut self.saved.nflog, theirs, written_at, |(key, entry)| {
             (key.clone(), entry.timestamp)
         });
+        self.saved.merged_after = (merged > 0).then_some(written_at);
         self.report(Part::Nflog, NFLOG, merged, damage);
         merged
     }

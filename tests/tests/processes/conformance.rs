@@ -71,13 +71,9 @@ const ACCEPTED: &[Accepted] = &[
     },
     Accepted { op: "config", place: "", question: "name: ?a}", value: "", reason: YAML },
     Accepted { op: "config", place: "", question: "match_re: {a: ''}", value: "", reason: DUMP },
-    Accepted {
-        op: "config",
-        place: "",
-        question: "http://u:p@h/",
-        value: "http://u:",
-        reason: PASSWORD,
-    },
+    Accepted { op: "config", place: ".yaml", question: "http://", value: "xxxxx@", reason: URL },
+    Accepted { op: "config", place: ".yaml", question: "?", value: "?xxxxx", reason: URL },
+    Accepted { op: "config", place: ".yaml", question: "#", value: "#xxxxx", reason: URL },
 ];
 
 /// The reason for differences in SNS retries.
@@ -105,7 +101,7 @@ const RELEASED: &str = "Months outside 1 to 12 and unnamed outputs of the event 
      Alertmanager 0.33";
 
 /// The reason for differences in printed URLs.
-const PASSWORD: &str = "The password in a URL is masked";
+const URL: &str = "The credentials, query and fragment of a URL are masked";
 
 /// The reason for differences in YAML parsing.
 const YAML: &str = "YAML edge cases: a directive after the document, U+2028 in a comment, two byte-order \

@@ -201,13 +201,16 @@ fn moves(campana: &Path) {
     post(&program, "/api/v2/alerts", ALERTS);
     post(&program, "/api/v2/alerts", other.as_bytes());
     wait_count(&sink, 2);
+    let resolved = String::from_utf8_lossy(ALERTS).replace("2120-01-01", "2026-01-02");
+    post(&program, "/api/v2/alerts", resolved.as_bytes());
+    wait_count(&sink, 3);
     thread::sleep(Duration::from_millis(300));
     assert_eq!(program.stop(), Ok(0));
     let mut program = launcher.start();
-    program.wait_lines(&["Imported", "file=nflog entries=1"]);
+    program.wait_lines(&["Imported", "file=nflog entries=2"]);
     post(&program, "/api/v2/alerts", other.as_bytes());
     thread::sleep(Duration::from_secs(3));
-    assert_eq!(sink.count(), 2, "no duplicate is sent");
+    assert_eq!(sink.count(), 3, "no duplicate is sent");
     assert_eq!(program.stop(), Ok(0));
     assert_eq!(files(".original"), originals, "the originals are kept once");
 
@@ -221,9 +224,9 @@ fn moves(campana: &Path) {
     }
     let program = alertmanager.path("--storage.path", &home).start();
     assert_eq!(silences(&program), after);
-    post(&program, "/api/v2/alerts", ALERTS);
+    post(&program, "/api/v2/alerts", other.as_bytes());
     thread::sleep(Duration::from_secs(3));
-    assert_eq!(sink.count(), 2, "no duplicate is sent");
+    assert_eq!(sink.count(), 3, "no duplicate is sent");
 }
 
 /// Creates a silence, and returns its ID.

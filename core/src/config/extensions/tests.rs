@@ -130,7 +130,7 @@ fn a_key_cannot_be_set_in_both_files() {
 
 #[test]
 fn a_section_in_the_main_file_points_to_the_extensions_file() {
-    let text = error(&format!("{MAIN}escalations: []\nacess: {{}}\n"), "");
+    let text = error(&format!("{MAIN}escalations: []\nacess: {{}}\n"), "{}");
     let lines: Vec<&str> = text.lines().collect();
     let expected = "main.yml:7:1: field escalations not found; move it to the extensions file \
                     (--config.extensions-file)";
@@ -241,13 +241,18 @@ fn each_file_has_its_own_encoding() {
 }
 
 #[test]
-fn an_empty_file_changes_nothing() {
-    let plain = load_text(MAIN.as_bytes()).expect("valid");
-    for text in ["", "\n", "# later\n", "---\n", "{}", "escalations:\nreceivers:\n"] {
-        let config = load(MAIN, text).expect(text);
-        assert_eq!((&config.receivers, &config.warnings), (&plain.receivers, &plain.warnings));
-        let again = load_text(config.joined_original().as_bytes()).expect(text);
-        assert!(again.extensions().file.is_some() && again.extensions().escalations.is_empty());
+fn only_braces_are_a_file_without_settings() {
+    let (plain, config) = (load_text(MAIN.as_bytes()), load(MAIN, "{}").expect("valid"));
+    assert_eq!(config.receivers, plain.expect("valid").receivers);
+    let again = load_text(config.joined_original().as_bytes()).expect("it loads");
+    assert!(again.extensions().file.is_some());
+    for text in ["", "\n", "# later\n", "---\n", "~", "escalations:\nreceivers:\n"] {
+        assert!(error(MAIN, text).contains("more.yml:1:1: the extensions file is empty"), "{text}");
+        // An earlier release has recorded or reported it.
+        let joined = join_extensions(MAIN.as_bytes(), SERVER_EXTENSIONS, text.as_bytes());
+        load_text(&joined).expect(text);
+        let recorded = format!("{MAIN}\n--- # campana extensions file: more.yml\n{text}");
+        crate::simulation::past::read_recorded_config(&recorded, "").expect(text);
     }
 }
 

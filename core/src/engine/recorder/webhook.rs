@@ -6,13 +6,13 @@
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use campana_base::wire::url::{split_authority, split_userinfo};
+use campana_base::wire::url::{MASKED, split_authority, split_userinfo};
 
 use super::{line::Line, queue::Queue};
 use crate::{
     client::{
         Environment, HttpConfig, HttpSession, Outcome, Request, Sender, SessionInput, files::Files,
-        outcome::fail, secret_cache::SecretCache, session::Next,
+        outcome::fail, redactor::may_be_key, secret_cache::SecretCache, session::Next,
     },
     config::raw::recorder::WebhookOutput,
     delivery::Ids,
@@ -354,5 +354,6 @@ fn label(url: &str) -> String {
     let rest = rest.split(['?', '#']).next().unwrap_or_default();
     let (authority, path) = split_authority(rest);
     let (_, host) = split_userinfo(authority);
-    format!("webhook:{scheme}://{host}{path}")
+    let segments = path.split('/').map(|word| if may_be_key(word) { MASKED } else { word });
+    format!("webhook:{scheme}://{host}{}", Vec::from_iter(segments).join("/"))
 }

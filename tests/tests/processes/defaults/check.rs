@@ -174,7 +174,7 @@ receivers:
 - {{name: plain, webhook_configs: [{{url: '{0}', send_resolved: false}}]}}
 - {{name: hook, webhook_configs: [{{url: '{0}', http_config: {{{oauth2}}}}}]}}
 - {{name: mail, email_configs: [{{to: a@b, from: a@b, smarthost: '127.0.0.1:1', auth_username: a,
-    {oauth2}}}]}}",
+    auth_{oauth2}}}]}}",
         plain.url()
     );
     write(&directory, "config.yml", &text);

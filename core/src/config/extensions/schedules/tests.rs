@@ -17,7 +17,7 @@ use crate::{
 
 const FILES: &str = "route: {receiver: duty}
 receivers: [{name: duty}, {name: log, log_configs: [{}]}]
-time_intervals: [{name: work, time_intervals: [{weekdays: ['monday:friday']}]}]
+time_intervals: [{name: work, time_intervals: [{weekdays: ['monday:friday'], location: UTC}]}]
 --- # campana extensions file: more.yml
 people: [{name: ann, via: {push: log}}, {name: bob, via: {push: log}},
   {name: cem, via: {push: log}}, {name: dee, via: {push: log}}]
@@ -135,9 +135,7 @@ fn rotations_and_people_without_a_shift_are_reported() {
         let config =
             edited(&[(&FILES[start..FILES.find("]}\nreceivers").unwrap()], &list)]).unwrap();
         let all = config.warnings.iter().map(|it| config.warning_text("main.yml", it));
-        let found = Vec::from_iter(
-            all.filter(|it| it.contains("rotations") && !it.contains("no location")),
-        );
+        let found = Vec::from_iter(all.filter(|it| it.contains("rotations")));
         assert_eq!(found.len(), usize::from(!expected.is_empty()), "{list}: {found:?}");
         assert!(found.iter().all(|it| it.contains(expected)), "{list}: {found:?}");
         assert_eq!(config.untold.len(), usize::from(expected.contains("never applies")), "{list}");
