@@ -67,7 +67,9 @@ fn config(body: &[u8]) -> Result<String, Refusal> {
         read.and_then(|_| expect_end(&mut parser)).map_err(malformed)?;
     }
     let missing = || Refusal::Invalid(602, "config in body is required".to_string());
-    Ok(joined(&config.ok_or_else(missing)?, extensions.as_deref()))
+    // An empty string asks for no extensions, which a file says with `{}`.
+    let extensions = extensions.as_deref().map(|text| if text.is_empty() { "{}" } else { text });
+    Ok(joined(&config.ok_or_else(missing)?, extensions))
 }
 
 /// Parses a job ID.

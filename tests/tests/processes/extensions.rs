@@ -36,7 +36,7 @@ fn files() -> tempfile::TempDir {
     let directory = campana_tests::tempdir();
     let bad = EXTENSIONS.replace("receiver: phone", "receiver: phon");
     for (name, text) in
-        [("main.yml", MAIN), ("more.yml", EXTENSIONS), ("bad.yml", &bad), ("empty.yml", "")]
+        [("main.yml", MAIN), ("more.yml", EXTENSIONS), ("bad.yml", &bad), ("empty.yml", "{}")]
     {
         fs::write(directory.path().join(name), text).expect("the directory is writable");
     }

@@ -427,6 +427,10 @@ fn commands_of_the_manual_run() {
             let result = match command.split_whitespace().next() {
                 _ if command.starts_with("campanactl demo") => world.try_demo(&command),
                 _ if command.contains(" alert escalate ") => world.try_escalation(&command),
+                // The history of this server covers seconds, not the default week.
+                _ if command.contains(" --fail-if=") => {
+                    world.try_out(&format!("{command} --allow-partial-history"))
+                }
                 Some("campanactl" | "amtool") => world.try_out(&command),
                 Some("campana") => world.try_server(&command),
                 Some(name) if OTHERS.contains(&name) => continue,
@@ -517,7 +521,11 @@ fn extensions_files_of_the_manual_load() {
     // The names that the examples refer to.
     const MAIN: &str = "
 route: {receiver: pager, routes: [{receiver: db-chat}]}
-receivers: [{name: pager}, {name: db-chat}, {name: db-phone}, {name: db-lead}]
+receivers:
+- {name: pager}
+- {name: db-chat, log_configs: [{}]}
+- {name: db-phone, log_configs: [{}]}
+- {name: db-lead, log_configs: [{}]}
 time_intervals: [{name: backup-night, time_intervals: [{weekdays: [sunday]}]}]
 ";
     let directory = campana_tests::tempdir();

@@ -74,7 +74,7 @@ fn has_metric(server: &Program, line: &str) -> bool {
 fn a_broken_file_is_logged_once_and_its_repair_is_loaded(executable: &Path) {
     let directory = campana_tests::tempdir();
     let home = directory.path();
-    let server = launcher(executable, home, "# nothing").flags(AUTO_RELOAD).start();
+    let server = launcher(executable, home, "{}").flags(AUTO_RELOAD).start();
     fs::write(home.join("e.yml"), "heartbeats: [{nam: job}]").expect("writable");
     wait("the failure", || has_metric(&server, "alertmanager_config_last_reload_successful 0"));
     thread::sleep(Duration::from_secs(1));
@@ -104,7 +104,6 @@ fn a_held_change_is_shown_until_a_manual_reload_accepts_it(executable: &Path) {
     for (name, file, text, reason) in [
         ("second", "t.tmpl", "{{/* generated */}}\n", "t.tmpl has become empty"),
         ("third", "e.yml", jobs, "e.yml would turn access control off"),
-        ("fourth", "e.yml", "# generated\n---\n", "e.yml has become empty"),
     ] {
         write(file, text);
         write("config.yml", &config(name));
@@ -135,9 +134,11 @@ fn a_held_change_is_shown_until_a_manual_reload_accepts_it(executable: &Path) {
 fn an_anonymous_reload_accepts_no_held_change_under_access_rules(executable: &Path) {
     // No poll falls within the test, so only the requests reload.
     let automatic = ["--config.auto-reload", "--config.auto-reload-interval=1h"];
-    for (rules, flags, is_held) in
-        [(RULES, &automatic[..], true), ("", &automatic, false), (RULES, &[], false)]
-    {
+    for (rules, flags, is_held) in [
+        (RULES, &automatic[..], true),
+        ("receivers: [{name: spare}]", &automatic, false),
+        (RULES, &[], false),
+    ] {
         let directory = campana_tests::tempdir();
         let home = directory.path();
         fs::write(home.join("token"), TOKEN).expect("writable");
@@ -149,7 +150,7 @@ fn an_anonymous_reload_accepts_no_held_change_under_access_rules(executable: &Pa
         };
         assert_eq!(reload(&format!("heartbeats: [{{name: job}}]\n{rules}")).status, 200);
         assert!(has_job());
-        let response = reload("");
+        let response = reload("{}");
         assert_eq!((response.status, has_job()), (if is_held { 500 } else { 200 }, is_held));
         assert_eq!(response.text().contains("as an authenticated user, or send SIGHUP"), is_held);
         server.signal(Signal::HUP);
@@ -260,7 +261,7 @@ fn the_days_of_an_override_follow_the_clock_of_its_schedule(executable: &Path) {
 
 fn only_misleading_parameters_and_fields_are_refused(executable: &Path) {
     let directory = campana_tests::tempdir();
-    let server = launcher(executable, directory.path(), "").start();
+    let server = launcher(executable, directory.path(), "{}").start();
     let status = |method, path: &str, body: &Value| {
         let body = if body.is_null() { String::new() } else { body.to_string() };
         server.request(method, &format!("/api/v2/{path}"), body.as_bytes()).expect("sent").status
@@ -303,7 +304,7 @@ time_intervals: [{name: always, time_intervals: [{weekdays: ['sunday:saturday']}
 
 fn a_terminal_learns_when_an_added_alert_expires(executable: &Path) {
     let directory = campana_tests::tempdir();
-    let server = launcher(executable, directory.path(), "").start();
+    let server = launcher(executable, directory.path(), "{}").start();
     let client = Ctl::new(directory.path()).server(&server.url());
     assert_eq!(client.run(&["alert", "add", "A"]).success(), "");
     let out = client.run_on_terminal(&["alert", "add", "B", "--date.format=2006-01-02T15:04:05"]);

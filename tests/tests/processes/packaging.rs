@@ -53,9 +53,9 @@ fn the_service_manager_is_notified_of_readiness_and_shutdown(executable: &Path) 
 
 fn an_unused_configuration_file_is_reported(executable: &Path) {
     let directory = campana_tests::tempdir();
-    fs::write(directory.path().join("alertmanager.yml"), "").expect("the directory is writable");
+    fs::write(directory.path().join("campana.yml"), "").expect("the directory is writable");
     let program = Launcher::new(executable, &directory).start();
-    let text = "campana --config.file=alertmanager.yml";
+    let text = "campana --config.file=campana.yml";
     assert!(program.wait_log(text, Duration::from_secs(10)), "{:#?}", program.log());
 }
 

@@ -99,11 +99,12 @@ fn the_first_line_names_the_worst_change() {
         ([wait, "group_wait: 0s"], false, "earlier."),
         ([wait, wait], false, "and no notification would be added or rescheduled."),
     ] {
-        let Output { code, out, err } = what_if(directory.path(), change, &["--fail-if=dropped"]);
+        let args = ["--fail-if=dropped", "--since=100m"];
+        let Output { code, out, err } = what_if(directory.path(), change, &args);
         assert!(out.lines().next().is_some_and(|it| it.contains(first)), "{change:?}\n{out}{err}");
         assert_eq!(code, i32::from(dropped), "{change:?}\n{out}{err}");
     }
-    let args = ["--fail-if=lost", "-o", "json"];
+    let args = ["--fail-if=lost", "--since=100m", "-o", "json"];
     let Output { code, out, err } = what_if(directory.path(), ["=page", "=pgae"], &args);
     assert_eq!(code, 0, "the chat still gets it: {err}");
     assert_eq!(json_of(out.as_bytes())["losses"], json!([{"name": "pager", "alerts": 1}]));
@@ -118,7 +119,8 @@ fn changed_settings_are_listed_by_path() {
         (["routes: [", "routes: [{matchers: [a=b]}, "], "recorded alerts: route.routes[0]"),
         (["h/b", "h/c"], ", receivers[pager].webhook_configs[1].url"),
     ] {
-        let out = what_if(directory.path(), change, &["--fail-if=dropped"]).success();
+        let out =
+            what_if(directory.path(), change, &["--fail-if=dropped", "--since=100m"]).success();
         assert!(out.lines().any(|line| line.trim_end().ends_with(note)), "{note}: {out}");
     }
     let out = what_if(directory.path(), ["", ""], &[]).success();
@@ -234,17 +236,22 @@ fn a_check_fails_if_it_could_not_check() {
     };
     let directory = one_page().stop();
     let directory = directory.path();
-    assert!(check(directory, same, &[], "").contains("history covers 1h of the 1w asked for"));
     check(directory, same, &["--since=100m"], "");
     check(directory, same, &["--since=3h"], "less than half of --since");
-    check(directory, same, &[], "less than half of --since");
+    let out = check(directory, same, &[], "less than half of --since");
+    assert!(out.contains("history covers 1h of the 1w asked for"), "{out}");
     check(directory, same, &["--since=3h", "--allow-partial-history"], "");
     let out = check(directory, same, &["--since=10m", "--allow-partial-history"], "no alert");
     assert!(out.contains("NOTHING WAS COMPARED"), "{out}");
     let elsewhere = ["h/b'}]}", "h/{{ template \"path\" . }}'}]}\ntemplates: ['*.tmpl']"];
-    check(directory, elsewhere, &[], "template files for pager webhook[1] are missing");
+    check(
+        directory,
+        elsewhere,
+        &["--since=100m"],
+        "template files for pager webhook[1] are missing",
+    );
     fs::write(directory.join("a.tmpl"), "{{ define \"path\" }}x{{ end }}").expect("a file");
-    check(directory, elsewhere, &[], "");
+    check(directory, elsewhere, &["--since=100m"], "");
 
     let mut recording = Recording::begin(CONFIG, 3600);
     recording.fire(&PAGE).at(600).restart(2400).at(3600);

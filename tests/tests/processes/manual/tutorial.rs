@@ -51,7 +51,8 @@ fn the_server_needs_a_password_and_the_commands_of_the_drill_have_one() {
     let start = page.blocks(&["text"]).into_iter().find(|it| it.starts_with("campana "));
     let words = start.expect("the tutorial starts a server").split_whitespace();
     let flags: Vec<&str> = words.filter(|it| it.starts_with("--")).collect();
-    assert!(flags.contains(&"--cluster.listen-address="), "gossip needs no password: {flags:?}");
+    let opens_gossip = flags.iter().any(|flag| flag.starts_with("--cluster."));
+    assert!(!opens_gossip, "gossip needs no password: {flags:?}");
     let server = Launcher::new(&built_program("campana"), home).flags(flags).start();
     for line in ["GET /", "GET /api/v2/alerts", "POST /api/v2/silences", "POST /acknowledge"] {
         let response = pki.client(None).ask(server.address(), line, "Content-Length: 0\r\n");

@@ -28,7 +28,7 @@ fn run(tests: &str, words: &[&str]) -> (i32, String) {
     let directory = campana_tests::tempdir();
     let tests = format!("config: main.yml\nextensions: more.yml\ntests:{tests}");
     for (name, text) in
-        [("main.yml", MAIN), ("more.yml", EXTENSIONS), ("empty.yml", ""), ("t.yml", &tests)]
+        [("main.yml", MAIN), ("more.yml", EXTENSIONS), ("empty.yml", "{}"), ("t.yml", &tests)]
     {
         fs::write(directory.path().join(name), text).expect("the directory is writable");
     }

@@ -258,7 +258,7 @@ pub(super) fn rules_come_and_go_with_reloads(name: &'static str) {
     assert!(program.wait_log("all alerts are refused", TIMEOUT));
     for _ in 0..10 {
         assert_eq!(send(&program, "POST /api/v2/alerts", "", "[]").status, 401);
-        test.write("extensions.yml", "");
+        test.write("extensions.yml", "{}");
         assert_eq!(status(&program, "POST /-/reload", ""), 200);
         assert_eq!(send(&program, "POST /api/v2/alerts", "", "[]").status, 200);
         assert_eq!(parse(&send(&program, "GET /api/v2/whoami", "", ""))["accessControl"], false);

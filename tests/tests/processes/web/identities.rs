@@ -108,7 +108,7 @@ pub(super) fn lockouts_and_removed_rules_are_reported(name: &'static str) {
     test.write("web.yml", &USERS.replace("bob:", "p:"));
     assert_eq!(text("POST /-/reload"), "");
 
-    test.write("extensions.yml", "");
+    test.write("extensions.yml", "{}");
     for (line, is_on) in [("POST /-/reload?dry_run=true", 1), ("POST /-/reload", 0)] {
         assert!(text(line).contains("the access rules were removed"), "{line}");
         assert!(text("GET /metrics").contains(&format!("\ncampana_access_rules_enabled {is_on}")));

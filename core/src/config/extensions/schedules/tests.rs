@@ -186,7 +186,7 @@ fn future_gaps_and_intervals_without_a_zone_cause_warnings() {
     let (config, none) = (edited(&[]).unwrap(), Overrides::default());
     assert_eq!((&config.warnings, &config.untold), (&Vec::new(), &Vec::new()));
     assert_eq!(config.roster(&none).warnings(winter("01-04T09:00")), [""; 0]);
-    let config = edited(&[("1w", "1w, during: [work]")]).unwrap();
+    let config = edited(&[("1w", "1w, during: [work]"), (", location: UTC", "")]).unwrap();
     assert!(config.warnings[0].0.text.contains("has no location"));
     assert!(
         config.roster(&none).warnings(winter("01-04T09:00"))[0]
