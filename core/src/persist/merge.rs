@@ -17,6 +17,7 @@ use super::{
 };
 use crate::{
     event::{Event, Part},
+    nflog::{Entry, Key},
     time::Timestamp,
 };
 
@@ -82,9 +83,14 @@ impl Recovery {
     /// Returns the number of changed entries.
     fn merge_nflog(&mut self, bytes: &[u8], written_at: Timestamp) -> usize {
         let (theirs, damage) = import::entries(bytes);
+        let ended = ended_alerts(&self.saved.nflog, &theirs, written_at);
         let merged = merge_newer(&mut self.saved.nflog, theirs, written_at, |(key, entry)| {
             (key.clone(), entry.timestamp)
         });
+        if merged > 0 {
+            // The stored copies still fire, and would be sent as new alerts.
+            self.saved.alerts.retain(|alert| !ended.contains(&alert.labels.nflog_hash()));
+        }
         self.saved.merged_after = (merged > 0).then_some(written_at);
         self.report(Part::Nflog, NFLOG, merged, damage);
         merged
@@ -99,6 +105,20 @@ impl Recovery {
             self.events.push(Event::Imported { part, file: file.into(), entries: changes as u64 });
         }
     }
+}
+
+/// Returns the hashes of the alerts that Alertmanager's entries from after a time show as ended.
+/// All of them have been delivered, so a mistake loses no first notification.
+fn ended_alerts(own: &[(Key, Entry)], theirs: &[(Key, Entry)], after: Timestamp) -> BTreeSet<u64> {
+    let newer = theirs.iter().filter(|(_, entry)| entry.timestamp > after);
+    let newer = BTreeMap::from_iter(newer.map(|(key, entry)| (key, entry)));
+    let replaced = own.iter().filter(|(key, _)| newer.contains_key(key));
+    let mut ended = BTreeSet::from_iter(replaced.flat_map(|(_, entry)| &*entry.firing).copied());
+    ended.extend(newer.values().flat_map(|entry| &*entry.resolved));
+    for hash in newer.values().flat_map(|entry| &*entry.firing) {
+        ended.remove(hash);
+    }
+    ended
 }
 
 /// Takes the items that were updated after a time and after their own version, and counts them.
