@@ -131,7 +131,9 @@ fn a_silence_that_alertmanager_has_expired_and_forgotten_stays_away() {
     let directory = campana_tests::tempdir();
     let [alertmanager, campana] = [tool("alertmanager"), built_program("campana")]
         .map(|executable| forgetful(&executable, directory.path(), "data"));
-    assert_eq!(alertmanager.start().stop(), Ok(0));
+    // Alertmanager leaves an empty file if it has no silences.
+    fs::create_dir(directory.path().join("data")).expect("it is new");
+    fs::write(directory.path().join("data/silences"), "").expect("writable");
     let mut server = campana.start();
     let [ended, kept] = [(); 2].map(|()| add_silence(&server));
     assert_eq!(server.stop(), Ok(0));
