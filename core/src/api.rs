@@ -36,6 +36,7 @@ mod origin;
 mod override_form;
 mod page;
 mod params;
+mod previews;
 mod query;
 mod query_context;
 mod receiver_test;
@@ -67,7 +68,7 @@ use alloc::{
 pub use self::eviction::HEAD_GRACE;
 pub use self::{
     access::Denial,
-    beat_body::BodyEnds,
+    beat_body::ReportBody,
     eviction::{ConnectionState, EvictionQueue},
     guard::{Checked, Guard, Login, PasswordCheck},
     head::Head,
@@ -94,7 +95,7 @@ pub use crate::request::{
     IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult, WhatIfRequest,
 };
 use crate::{
-    access::{Actor, Permission},
+    access::Actor,
     event::Event,
     label::quote::quote,
     request,
@@ -204,7 +205,7 @@ impl Site {
         let mut routed = self.handle_target(head, body, &target);
         match &mut routed.action {
             // Posts are neither scoped nor audited.
-            Next::Request(sender, _) if target.permission != Permission::Post => {
+            Next::Request(sender, _) if !target.permission.is_for_senders() => {
                 *sender = actor.cloned()
             }
             Next::Query(query) => query.actor = actor.cloned(),
@@ -214,8 +215,8 @@ impl Site {
     }
 
     /// Returns whether a request is a beat whose body may exceed the limit, as the output of a job
-    /// can. The runtime then [routes](Self::route) the request with the [ends](BodyEnds) of the
-    /// body, even if it is incomplete.
+    /// can. The runtime then [routes](Self::route) the request with the [`ReportBody`], even
+    /// if that is incomplete.
     #[doc(hidden)]
     pub fn shortens_body(&self, head: &Head<'_>) -> bool {
         head.raw_path().contains("/heartbeats/")
@@ -357,6 +358,14 @@ impl Site {
         }
         match found {
             Ok(target)
+                if target.endpoint == Endpoint::V2(Operation::Beat)
+                    && previews::is_preview(head) =>
+            {
+                let text = "a link preview or a prefetch is not a report; a job that sends this \
+                            User-Agent must use POST\n";
+                Err(Response { handler, ..Response::text(403, text) })
+            }
+            Ok(target)
                 if matches!(
                     target.endpoint,
                     Endpoint::Reload
@@ -453,7 +462,8 @@ impl Site {
             Operation::WhoAmI => QueryKind::WhoAmI,
             Operation::Health => QueryKind::Health,
             Operation::Beat => {
-                return Ok(Next::Request(None, heartbeats::beat(head, &target.id, body)?));
+                let report = heartbeats::report(head, &target.id, body).into();
+                return Ok(Next::Request(None, request::Request::ReportJob(report)));
             }
             Operation::Schedules => QueryKind::Schedules(ScheduleQuery::timelines(&params)?),
             Operation::Calendar => QueryKind::Schedules(ScheduleQuery::Calendar {

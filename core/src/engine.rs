@@ -78,11 +78,7 @@ use crate::{
     history::detail::Detail,
     id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId, WorkOwner},
     nflog::{self, Log},
-    on_call::{
-        OnCallStore,
-        job_result::{Claim, JobReport},
-        record,
-    },
+    on_call::{OnCallStore, job_result::JobReport, record},
     persist::{Image, Round, Volume},
     time::{Deadline, Now, Reason, Timestamp, earliest_of},
     view::{self, ClusterView, View},
@@ -634,10 +630,10 @@ impl Engine {
                 self.report_job(now, &JobReport::of_labels(name, &labels))?
             }
             Request::JobFailed(name, labels) => {
-                self.report_job(now, &JobReport::new(name, labels).claiming(Claim::Failure))?
+                self.report_job(now, &JobReport::of_labels(name, &labels).with_path("fail"))?
             }
             Request::JobStarted(name, labels) => {
-                self.report_job(now, &JobReport::new(name, labels).claiming(Claim::Start))?
+                self.report_job(now, &JobReport::of_labels(name, &labels).with_path("start"))?
             }
             Request::ReportJob(report) => self.report_job(now, &report)?,
             Request::CreateOverride(draft) => self.create_override(now, &draft)?,

@@ -14,7 +14,13 @@ pub use self::index::{Index, Inhibition, Inhibitor, Query, Scratch};
 
 use alloc::{sync::Arc, vec::Vec};
 
-use crate::label::{Labels, Matchers};
+use crate::label::{Labels, Matcher, Matchers};
+
+/// The name of the alerts of all heartbeats.
+pub(crate) const HEARTBEAT_ALERT: &str = "HeartbeatMissing";
+
+/// The label of those alerts with the heartbeat's name.
+pub(crate) const HEARTBEAT_LABEL: &str = "heartbeat";
 
 /// One inhibition rule: while a source fires, targets with equal labels are muted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,5 +44,16 @@ impl Rule {
             && self.target.matches(target)
             && !(self.source.matches(target) && self.target.matches(source))
             && self.equal.iter().all(agree)
+            && !(self.separates(source) && self.separates(target))
+    }
+
+    /// Returns whether an alert is one of those that this rule keeps from inhibiting each other.
+    /// Unrelated heartbeats share their alert name, so a rule must name `heartbeat` to mean them.
+    pub(crate) fn separates(&self, labels: &Labels) -> bool {
+        let matchers = self.source.iter().chain(self.target.iter());
+        let mut names = matchers.map(Matcher::name).chain(self.equal.iter().map(|name| &**name));
+        labels.get("alertname") == Some(HEARTBEAT_ALERT)
+            && labels.get(HEARTBEAT_LABEL).is_some()
+            && names.all(|name| name != HEARTBEAT_LABEL)
     }
 }

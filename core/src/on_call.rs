@@ -31,7 +31,7 @@ pub use self::{
     acknowledgements::Acknowledgements,
     duty::Duty,
     escalation::DueStep,
-    heartbeat::{BeatError, Heartbeat, HeartbeatStatus, Heartbeats},
+    heartbeat::{Heartbeat, HeartbeatStatus, Heartbeats, JobSchedule, Period},
     job_result::JobReport,
     maintenance::{MaintenanceWindow, MaintenanceWindows, Occurrence},
     manual::{Escalated, EscalatedStep, EscalationDraft, EscalationError, ManualEscalation},

@@ -10,8 +10,8 @@ use crate::{
     alert::AlertBatch,
     label::Labels,
     on_call::{
-        AcknowledgementDraft, AcknowledgementError, BeatError, Escalated, EscalationDraft,
-        EscalationError, JobReport, OverrideDraft,
+        AcknowledgementDraft, AcknowledgementError, Escalated, EscalationDraft, EscalationError,
+        JobReport, OverrideDraft,
     },
     silence,
     view::compared::WhatIfJob,
@@ -91,6 +91,9 @@ pub enum Response {
     /// The new configuration is active. If it prevents notifications or shifts change hands, holds
     /// one warning per line.
     Reloaded(Option<String>),
+    /// A report was unreadable, or its sender is not listed. Holds what the sender has to correct.
+    /// It may have raised an alert all the same.
+    ReportFaulted(String),
     /// The silence has ended.
     SilenceExpired,
     /// The ID of the created or updated silence.
@@ -142,7 +145,7 @@ pub enum RequestError {
     #[error("{UNCHECKED}")]
     Unchecked,
     /// No heartbeat has this name.
-    #[error("{}", BeatError::Unknown)]
+    #[error("unknown heartbeat; define it under heartbeats in the extensions file")]
     UnknownHeartbeat,
     /// The what-if job was rejected.
     #[error("{0}")]

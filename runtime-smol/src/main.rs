@@ -87,6 +87,7 @@ fn serve(started: Started) -> Result<(), Event> {
         refusals: Refusals::new(log),
         traffic: Mutex::new(Traffic::new(settings.get_concurrency(cores))),
         large_bodies: Semaphore::new(LARGE_BODIES_MAX),
+        large_reports: Semaphore::new(LARGE_BODIES_MAX),
         web,
         access: started.access.clone(),
         password_checks: Semaphore::new(1),

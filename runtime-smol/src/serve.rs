@@ -8,7 +8,7 @@ use std::{
 use async_io::Timer;
 use campana_core::{
     access::{Actor, Peer},
-    api::{Admit, BodyEnds, Head, Next, Query, Response, Routed, Site},
+    api::{Admit, Head, Next, Query, ReportBody, Response, Routed, Site},
     engine::{Input, RequestError, Served, Snapshot},
     metrics::{ConcurrencyLimitReached, Traffic},
 };
@@ -30,7 +30,10 @@ use hyper::{
     header::{self, HeaderName, HeaderValue},
     http::request::Parts,
 };
-use smol::{Executor, channel, future, lock::Semaphore};
+use smol::{
+    Executor, channel, future,
+    lock::{Semaphore, SemaphoreGuard},
+};
 
 use crate::{
     body::{Aborted, BufferPool, MetricsGuard, ResponseBody, Tail},
@@ -53,6 +56,8 @@ pub(crate) struct Server {
     pub(crate) refusals: Refusals,
     pub(crate) traffic: Mutex<Traffic>,
     pub(crate) large_bodies: Semaphore,
+    /// The same for reports, whose slow uploads must not keep posts of alerts waiting.
+    pub(crate) large_reports: Semaphore,
     /// The TLS and authentication settings; `None` without `--web.config.file`.
     pub(crate) web: Option<&'static WebConfig>,
     pub(crate) access: Arc<AccessControl>,
@@ -187,9 +192,8 @@ async fn dispatch(
         }
     };
     let (body, held) = if head.with(|head| server.site.shortens_body(head)) {
-        let mut ends = BodyEnds::default();
-        drain(body, BODY_WAIT, |it| ends.push(it)).await;
-        (Some(ends.finish().into()), None)
+        let (report, held) = read_report(&server.large_reports, body).await;
+        (Some(report.into()), held)
     } else {
         let large = body.size_hint().upper().is_none_or(|length| length > LARGE_BODY_BYTES as u64);
         let held = if large { Some(server.large_bodies.acquire().await) } else { None };
@@ -277,6 +281,32 @@ async fn read(
     Ok(read)
 }
 
+/// Reads as much of a report as arrives in time. A large one waits for one of the `permits`.
+async fn read_report(
+    permits: &Semaphore,
+    mut body: Incoming,
+) -> (Vec<u8>, Option<SemaphoreGuard<'_>>) {
+    let (mut report, mut held, mut length) = (ReportBody::default(), None, 0_usize);
+    let whole = async {
+        while let Some(frame) = body.frame().await {
+            let Ok(frame) = frame else { return false };
+            let Some(data) = frame.data_ref() else { continue };
+            length = length.saturating_add(data.len());
+            if length > LARGE_BODY_BYTES && held.is_none() {
+                held = Some(permits.acquire().await);
+            }
+            report.push(data, |_| true);
+        }
+        true
+    };
+    let late = async {
+        Timer::after(BODY_WAIT).await;
+        false
+    };
+    let is_complete = future::or(whole, late).await;
+    (report.finish(is_complete), held)
+}
+
 async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Aborted> {
     let mut whole = Vec::new();
     // Trust `Content-Length` for preallocation only up to the size of a typical post.
@@ -301,20 +331,16 @@ async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Abo
 async fn discard(head: &OwnedHead, body: Incoming) {
     // After `Expect: 100-continue`, reading the body would ask the client to send it.
     if !head.headers.contains_key(header::EXPECT) {
-        drain(body, REFUSED_BODY_WAIT, |_| ()).await;
+        drain(body, REFUSED_BODY_WAIT).await;
     }
 }
 
-/// Passes a body to `take` as it arrives, for no longer than `wait`.
-async fn drain(mut body: Incoming, wait: Duration, mut take: impl FnMut(&[u8])) {
+/// Reads and drops a body, for no longer than `wait`.
+async fn drain(mut body: Incoming, wait: Duration) {
     if body.is_end_stream() {
         return;
     }
-    let rest = async {
-        while let Some(Ok(frame)) = body.frame().await {
-            frame.data_ref().into_iter().for_each(|it| take(it));
-        }
-    };
+    let rest = async { while let Some(Ok(_)) = body.frame().await {} };
     let late = async {
         Timer::after(wait).await;
     };

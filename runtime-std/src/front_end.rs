@@ -18,7 +18,7 @@ use std::{
 use campana_core::{
     access::Peer,
     api::{
-        BodyEnds, ConnectionState, EvictionQueue, PLAIN_ON_TLS, Response,
+        ConnectionState, EvictionQueue, PLAIN_ON_TLS, ReportBody, Response,
         frame::{self, Body, Frame, Refusal},
     },
     event::Event,
@@ -57,6 +57,8 @@ pub(crate) struct FrontEnd {
     inner: Inner,
     server: Arc<Server>,
     budget: Arc<Budget>,
+    /// The memory of reports, whose slow uploads must not keep posts of alerts out.
+    report_budget: Arc<Budget>,
     connections_max: usize,
     open: Mutex<Open>,
     room: Condvar,
@@ -122,7 +124,17 @@ impl FrontEnd {
     ) -> Self {
         let open = Mutex::default();
         let room = Condvar::new();
-        Self { inner, server, budget: Arc::default(), connections_max, open, room, clock, log }
+        Self {
+            inner,
+            server,
+            budget: Arc::default(),
+            report_budget: Arc::default(),
+            connections_max,
+            open,
+            room,
+            clock,
+            log,
+        }
     }
 
     /// Starts to accept connections.
@@ -324,10 +336,14 @@ impl FrontEnd {
         let mut body = Vec::new();
         if frame.body != Body::Length(0) && frame.with_head(|head| self.server.shortens_body(head))
         {
-            let mut ends = BodyEnds::default();
-            let take = |client: &mut Client<'_>, length| client.take_ends(&mut ends, length);
-            frame.close |= client.body(&frame, take).is_err();
-            body = ends.finish();
+            let mut report = ReportBody::default();
+            held = Share::new(self.report_budget.clone());
+            let take = |client: &mut Client<'_>, length| {
+                client.take_report(&mut report, length, &mut held)
+            };
+            let is_complete = client.body(&frame, take).is_ok();
+            frame.close |= !is_complete;
+            body = report.finish(is_complete);
         } else {
             let take = |client: &mut Client<'_>, length| {
                 let length = bounded(body_max - body.len(), length)?;
@@ -524,17 +540,22 @@ impl Client<'_> {
         Ok(())
     }
 
-    /// Reads some bytes of a body of which only the ends are kept.
-    fn take_ends(&mut self, ends: &mut BodyEnds, mut left: u64) -> Result<(), CloseReason> {
+    /// Reads some bytes of a report.
+    fn take_report(
+        &mut self,
+        report: &mut ReportBody,
+        mut left: u64,
+        held: &mut Share,
+    ) -> Result<(), CloseReason> {
         let buffered = left.min(self.read.len() as u64);
-        ends.push(self.read.drain(..buffered as usize).as_slice());
+        report.push(self.read.drain(..buffered as usize).as_slice(), |bytes| held.grow(bytes));
         left -= buffered;
         let mut buffer = vec![0; READ_BYTES_MAX];
         while left > 0 {
             let room = left.min(buffer.len() as u64) as usize;
             self.line.set_due(self.deadline);
             let arrived = require_data(self.line.read(&mut buffer[..room]))?;
-            ends.push(&buffer[..arrived]);
+            report.push(&buffer[..arrived], |bytes| held.grow(bytes));
             left -= arrived as u64;
         }
         Ok(())

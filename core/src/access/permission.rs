@@ -13,7 +13,7 @@ pub enum Permission {
     Metrics,
     /// The web UI, and the API's queries.
     Read,
-    /// Posting alerts and heartbeats.
+    /// Posting alerts. It includes [`Beat`](Self::Beat).
     Post,
     /// Creating and expiring acknowledgements.
     Acknowledge,
@@ -28,15 +28,18 @@ pub enum Permission {
     Basic,
     /// Creating and ending overrides of schedules.
     Override,
+    /// Reporting to heartbeats.
+    Beat,
 }
 
 impl Permission {
     /// The permissions that a configuration can name.
-    pub(crate) const NAMED: [Self; 9] = [
+    pub(crate) const NAMED: [Self; 10] = [
         Self::Health,
         Self::Metrics,
         Self::Read,
         Self::Post,
+        Self::Beat,
         Self::Acknowledge,
         Self::Silence,
         Self::Override,
@@ -46,6 +49,11 @@ impl Permission {
 
     /// The permissions that a scope limits.
     pub(crate) const SCOPED: [Self; 2] = [Self::Acknowledge, Self::Silence];
+
+    /// Returns whether it is for the posts of programs, which are neither scoped nor audited.
+    pub(crate) const fn is_for_senders(self) -> bool {
+        matches!(self, Self::Post | Self::Beat)
+    }
 
     pub(crate) const fn as_str(self) -> &'static str {
         self.texts().0
@@ -61,7 +69,8 @@ impl Permission {
             Self::Health => ("health", "run health checks"),
             Self::Metrics => ("metrics", "read the metrics"),
             Self::Read => ("read", "view alerts, silences and the status"),
-            Self::Post => ("post", "post alerts and heartbeats"),
+            Self::Post => ("post", "post alerts"),
+            Self::Beat => ("beat", "report to heartbeats"),
             Self::Acknowledge => ("acknowledge", "acknowledge alerts"),
             Self::Silence => ("silence", "create, edit or expire silences"),
             Self::Override => ("override", "create or end overrides of schedules"),
@@ -87,6 +96,7 @@ impl Permissions {
     pub(crate) const fn of(permission: Permission) -> Self {
         match permission {
             Permission::Admin => Self(u16::MAX),
+            Permission::Post => Self(1 << Permission::Post as u16 | 1 << Permission::Beat as u16),
             _ => Self(1 << permission as u16),
         }
     }
@@ -104,7 +114,9 @@ impl Permissions {
         if self.has(Permission::Admin) {
             return Permission::Admin.as_str().into();
         }
-        let held = Permission::NAMED.into_iter().filter(|it| self.has(*it));
+        let is_implied = |named| named == Permission::Beat && self.has(Permission::Post);
+        let held =
+            Permission::NAMED.into_iter().filter(|named| self.has(*named) && !is_implied(*named));
         held.map(Permission::as_str).collect::<Vec<_>>().join(", ")
     }
 

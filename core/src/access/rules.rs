@@ -85,16 +85,20 @@ impl Rules {
         self.anonymous.has(permission) || self.grants().any(|it| it.may.has(permission))
     }
 
-    /// Returns whether a client that may post can prove its identity. `can_log_in` says whether the
-    /// web configuration can identify a user or, for `None`, any user.
-    pub(crate) fn has_sender(&self, can_log_in: impl Fn(Option<&str>) -> bool) -> bool {
-        let may_post = |grants: &[Arc<Grant>]| grants.iter().any(|it| it.may.has(Permission::Post));
+    /// Returns whether a client with a permission can prove its identity. `can_log_in` says whether
+    /// the web configuration can identify a user or, for `None`, any user.
+    pub(crate) fn has_sender(
+        &self,
+        permission: Permission,
+        can_log_in: impl Fn(Option<&str>) -> bool,
+    ) -> bool {
+        let may_post = |grants: &[Arc<Grant>]| grants.iter().any(|grant| grant.may.has(permission));
         let has_identity = |user: Option<&str>| {
             can_log_in(user)
                 || self.tokens.iter().any(|it| user.is_none_or(|user| *it.user == *user))
         };
-        self.anonymous.has(Permission::Post)
-            || (self.proxy.is_some() && self.allows_anybody(Permission::Post))
+        self.anonymous.has(permission)
+            || (self.proxy.is_some() && self.allows_anybody(permission))
             || (may_post(&self.any_user) && has_identity(None))
             || self.users.iter().any(|(user, grants)| may_post(grants) && has_identity(Some(user)))
     }

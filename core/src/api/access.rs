@@ -5,6 +5,7 @@ use alloc::{boxed::Box, format, string::String};
 use super::{
     Admit, Head, Response, Site,
     origin::CROSS_ORIGIN,
+    previews::is_preview,
     route::{Endpoint, Target},
 };
 use crate::{
@@ -59,10 +60,14 @@ impl Site {
         {
             return Ok(());
         }
+        // A link preview has no credentials either, and its refusal reveals nothing.
+        if target.as_ref().is_err_and(|refusal| refusal.status == 403) && is_preview(head) {
+            return Ok(());
+        }
         let target = target.as_ref().ok();
         let permission = target.map_or(Permission::Basic, |target| target.permission);
         let is_write =
-            || permission == Permission::Post || !matches!(head.method, "GET" | "HEAD" | "OPTIONS");
+            || permission.is_for_senders() || !matches!(head.method, "GET" | "HEAD" | "OPTIONS");
         let (status, reason) = if let Some(invalid) = actor.invalid_identity() {
             (400, format!("{invalid}"))
         } else if actor.user().is_none() && target.is_some_and(|it| it.endpoint == Endpoint::SignIn)

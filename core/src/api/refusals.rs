@@ -5,7 +5,7 @@ pub(super) mod challenges;
 use alloc::{format, string::String, vec::Vec};
 use core::{mem, time::Duration};
 
-use super::{Head, Response, head::parse_query};
+use super::{Head, Response, head::parse_query, previews::is_preview};
 use crate::{client::secret::MASK, event::Event, time::Instant};
 
 /// How long a reason for rejecting alerts is not logged again. Prometheus resends every minute.
@@ -37,12 +37,14 @@ pub struct RefusalLog {
 
 impl RefusalLog {
     /// Returns whether `response` refuses a post of alerts or a beat. Any prefix and API v1 count,
-    /// since a wrong URL is a common cause.
+    /// since a wrong URL is a common cause. A link preview is not a beat.
     pub fn applies(head: &Head<'_>, response: &Response) -> bool {
         (400..500).contains(&response.status)
             && match api_path(head) {
                 "v1/alerts" | "v2/alerts" => head.method == "POST",
-                path => path.starts_with(HEARTBEATS) && head.method != "OPTIONS",
+                path => {
+                    path.starts_with(HEARTBEATS) && head.method != "OPTIONS" && !is_preview(head)
+                }
             }
     }
 

@@ -49,6 +49,7 @@ impl Site {
                 | Response::OverrideEnded
                 | Response::SilenceExpired,
             ) => api(Http::empty(200)),
+            Ok(Response::ReportFaulted(fault)) => api(Http::message(400, &fault)),
             Ok(Response::Acknowledged(id)) => api(created("acknowledgementID", &id)),
             Ok(Response::Escalated(it)) => api(Http::json(200, escalated(&it))),
             Ok(Response::OverrideCreated(id)) => api(created("overrideID", &id)),

@@ -11,7 +11,8 @@ use super::{
 };
 use crate::{
     access::Permission::{
-        self, Acknowledge, Admin, Basic, Health, Metrics, Override, Post, Read, Reload, Silence,
+        self, Acknowledge, Admin, Basic, Beat, Health, Metrics, Override, Post, Read, Reload,
+        Silence,
     },
     ui::{self, Asset, Page},
 };
@@ -141,9 +142,9 @@ const WINDOWS: &str = "/api/v2/maintenance-windows";
 
 /// The methods of a beat. Cron jobs use whichever their client defaults to.
 const BEAT: &[(&str, Operation, Permission)] = &[
-    ("GET", Operation::Beat, Post),
-    ("HEAD", Operation::Beat, Post),
-    ("POST", Operation::Beat, Post),
+    ("GET", Operation::Beat, Beat),
+    ("HEAD", Operation::Beat, Beat),
+    ("POST", Operation::Beat, Beat),
 ];
 
 /// The paths of schedules and their overrides (campana extensions).

@@ -37,11 +37,16 @@ impl Config {
             web.tls.as_ref().is_some_and(|it| it.client_auth.is_verified())
                 || user.map_or(!web.users.is_empty(), |user| web.users.contains_key(user))
         };
-        if rules.allows_anybody(Permission::Post) && !rules.has_sender(can_log_in) {
+        // A server may be meant only for the reports of jobs.
+        let senders = [(Permission::Post, "alerts"), (Permission::Beat, "reports")];
+        let granted = senders.into_iter().find(|(permission, _)| rules.allows_anybody(*permission));
+        if let Some((permission, requests)) = granted
+            && !rules.has_sender(permission, can_log_in)
+        {
             let text = format!(
-                "{}:{}: no user with the permission post can authenticate, so all alerts are \
-                 refused; give the user a token in access.tokens, or a password in the file of \
-                 --web.config.file",
+                "{}:{}: no user with the permission {permission} can authenticate, so all \
+                 {requests} are refused; give the user a token in access.tokens, or a password in \
+                 the file of --web.config.file",
                 rules.file, rules.location
             );
             // Without the flag, a check cannot know that the server has no passwords.

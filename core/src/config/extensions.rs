@@ -94,6 +94,7 @@ impl Extensions {
     pub(super) fn excerpt(&self) -> Self {
         Self {
             acknowledgements: self.acknowledgements,
+            heartbeats: self.heartbeats.only_graces(),
             maintenance_windows: self.maintenance_windows.clone(),
             schedules: self.schedules.clone(),
             steps: self.steps.clone(),

@@ -94,6 +94,9 @@ pub(super) fn select_for_retry(
 #[inline]
 fn store_mutes(state: &mut StateRef<'_>, id: GroupId, flush: &mut Flush<'_>) {
     state.store_marks(flush);
+    if let Some(end) = flush.grace_ends {
+        state.groups.schedule_flush(id, state.now.instant + end.since(state.now.wall));
+    }
     if let Some(names) = &flush.muted_by
         && state.groups.get(id).is_some_and(|group| *group.muted_by != **names)
     {

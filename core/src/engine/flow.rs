@@ -22,7 +22,7 @@ use super::{
     notification_log::{self, Merged, is_outside},
     notifier::{self, Report},
     observation::Observation,
-    on_call::{self, BeatSource, Selection, acknowledge, escalate, evidence},
+    on_call::{self, Selection, acknowledge, escalate, evidence},
     parts::Parts,
     phase::{Phase, Scope},
     pipeline::Flush,
@@ -49,8 +49,7 @@ use crate::{
     notify::Integration,
     on_call::job_result::{JobReport, Outcome},
     on_call::{
-        AcknowledgementDraft, AcknowledgementError, BeatError, Escalated, EscalationDraft,
-        OverrideDraft,
+        AcknowledgementDraft, AcknowledgementError, Escalated, EscalationDraft, OverrideDraft,
         record::{self, Record},
         store::Changed,
     },
@@ -1000,19 +999,16 @@ impl Engine {
         report: &JobReport,
     ) -> Result<Handled, RequestError> {
         let heartbeats = &self.state.config().extensions().heartbeats;
-        let (beats, outcome) = heartbeats.judge(report).map_err(|error| match error {
-            BeatError::Unknown => RequestError::UnknownHeartbeat,
-            error => RequestError::Invalid(error.to_string()),
-        })?;
-        let source = match outcome {
-            Outcome::Beat => BeatSource::Request,
-            Outcome::Failure => BeatSource::Failure,
-            Outcome::Nothing => return Ok(Handled::Done(Response::BeatAccepted)),
-        };
-        let state = self.state.lend(now);
-        let posts = self.on_call.on_beats(&state, &mut self.records, &beats, source);
+        let judgement = heartbeats.judge(report).ok_or(RequestError::UnknownHeartbeat)?;
+        let (state, mut posts) = (self.state.lend(now), AlertBatch::new());
+        let has_cleared = self.on_call.on_report(&state, &mut self.records, &judgement, &mut posts);
+        let fault = state.config.extensions().heartbeats.fault(&judgement, has_cleared);
+        let response = fault.map_or(Response::BeatAccepted, Response::ReportFaulted);
+        if judgement.outcome == Outcome::Nothing {
+            return Ok(Handled::Done(response));
+        }
         self.publish_heartbeats(now, &posts);
-        Ok(Handled::Journaled(Ok(Response::BeatAccepted), "the beat was accepted"))
+        Ok(Handled::Journaled(Ok(response), "the report was applied"))
     }
 
     /// Raises, renews and resolves the alerts of a batch of the heartbeats whose timers are due.

@@ -10,13 +10,10 @@ mod heartbeats;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
+pub(super) use self::escalator::{Selection, select};
 use self::{
     escalator::{Escalator, Occasion},
-    heartbeats::HeartbeatMonitor,
-};
-pub(super) use self::{
-    escalator::{Selection, select},
-    heartbeats::BeatSource,
+    heartbeats::{BeatSource, HeartbeatMonitor},
 };
 use super::{context::Context, pipeline::Flush, state::StateRef};
 use crate::{
@@ -31,6 +28,7 @@ use crate::{
     on_call::{
         Acknowledgement, HeartbeatStatus, OnCallStore,
         escalation::Count,
+        heartbeat::Judgement,
         record::{Content, Id, Record},
         store::Changed,
     },
@@ -131,6 +129,7 @@ impl OnCall {
                     && records.get(id).is_none_or(|stored| record.wins_over(stored));
                 self.heartbeats.on_peer_record(now, id, &record, wins);
             }
+            (Id::Sender(name, _), _) => self.heartbeats.on_peer_sender(state, name),
             // A peer has seen the firing end while this member was down. It may not have known an
             // acknowledgement or a message from just before the downtime, so those end here.
             (Id::Count(hash, _), Content::Count(count)) => {
@@ -335,23 +334,23 @@ impl OnCall {
         batch: &AlertBatch,
     ) -> AlertBatch {
         let heartbeats = &state.config.extensions().heartbeats;
-        let beats = HeartbeatMonitor::beats_in(heartbeats, batch, state.now);
-        self.on_beats(state, records, &beats, BeatSource::Alert)
+        let mut posts = AlertBatch::new();
+        for index in HeartbeatMonitor::beats_in(heartbeats, batch, state.now) {
+            self.heartbeats.on_beat(state, records, index, &BeatSource::Alert, &mut posts);
+        }
+        posts
     }
 
-    /// Records beats, as indexes of the configured heartbeats. Returns the resolutions to post.
-    pub(super) fn on_beats(
+    /// Applies a report, and adds the changes of alerts to `posts`. Returns whether it has cleared
+    /// the failure of an unlisted sender.
+    pub(super) fn on_report(
         &mut self,
         state: &StateRef<'_>,
         records: &mut OnCallStore,
-        beats: &[usize],
-        source: BeatSource,
-    ) -> AlertBatch {
-        let mut posts = AlertBatch::new();
-        for &index in beats {
-            self.heartbeats.on_beat(state, records, index, source, &mut posts);
-        }
-        posts
+        judgement: &Judgement,
+        posts: &mut AlertBatch,
+    ) -> bool {
+        self.heartbeats.on_report(state, records, judgement, posts)
     }
 
     /// Handles up to `count` timers of heartbeats. Returns the alerts to post, or `None` if no

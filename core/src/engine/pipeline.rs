@@ -1,9 +1,12 @@
 //! The muting stages that a flush goes through before any notification is sent.
 //!
-//! The order is Alertmanager's: inhibition, active time, mute time, silence. Waiting for the
-//! cluster, deduplication, retries and the notification log follow per integration, in
-//! [`crate::delivery`] and [`super::notifier`]. Each stage returns a decision with its reason. The
-//! remaining stages are skipped once no alert is left.
+//! The order is Alertmanager's: inhibition, active time, mute time, silence. The alerts of
+//! heartbeats then have a [grace period](heartbeat_grace). Waiting for the cluster, deduplication,
+//! retries and the notification log follow per integration, in [`crate::delivery`] and
+//! [`super::notifier`]. Each stage returns a decision with its reason. The remaining stages are
+//! skipped once no alert is left.
+
+mod heartbeat_grace;
 
 use alloc::{sync::Arc, vec::Vec};
 
@@ -38,6 +41,8 @@ pub(super) struct Flush<'a> {
     pub(super) muted: Vec<(Suppressed, usize)>,
     /// The alerts that the intervals mute.
     pub(super) outside_hours: Vec<AlertId>,
+    /// When the first of the grace periods ends that mute alerts of heartbeats.
+    pub(super) grace_ends: Option<Timestamp>,
 }
 
 impl<'a> Flush<'a> {
@@ -58,7 +63,15 @@ impl<'a> Flush<'a> {
             muted_by: None,
             muted: Vec::new(),
             outside_hours: Vec::new(),
+            grace_ends: None,
         }
+    }
+
+    /// Mutes some of the alerts, which are ascending.
+    fn suppress(&mut self, reason: Suppressed, muted: Vec<AlertId>) {
+        self.muted.push((reason, muted.len()));
+        self.alerts.retain(|id| muted.binary_search(id).is_err());
+        self.marks.extend(muted.into_iter().map(|id| (id, Mark::Suppressed)));
     }
 }
 
@@ -118,11 +131,7 @@ pub(super) fn run(flush: &mut Flush<'_>, sources: Sources<'_>, scratch: &mut Scr
         match (stage.decide)(flush, sources, scratch) {
             Decision::Pass => {}
             Decision::Unmute => flush.muted_by = Some(Vec::new()),
-            Decision::Mute(reason, muted) => {
-                flush.muted.push((reason, muted.len()));
-                flush.alerts.retain(|id| muted.binary_search(id).is_err());
-                flush.marks.extend(muted.into_iter().map(|id| (id, Mark::Suppressed)));
-            }
+            Decision::Mute(reason, muted) => flush.suppress(reason, muted),
             Decision::MuteGroup(reason, names) => {
                 flush.muted.push((reason, flush.alerts.len()));
                 flush.outside_hours = core::mem::take(&mut flush.alerts);
@@ -134,6 +143,7 @@ pub(super) fn run(flush: &mut Flush<'_>, sources: Sources<'_>, scratch: &mut Scr
             }
         }
     }
+    heartbeat_grace::apply(flush, sources, scratch);
     flush.marks.extend(flush.alerts.iter().map(|&id| (id, Mark::Active)));
 }
 

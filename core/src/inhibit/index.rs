@@ -68,6 +68,8 @@ type Shard = BTreeMap<Arc<[u8]>, Arc<Vec<Slot>>>;
 #[derive(Clone, Debug, Default)]
 struct Slot {
     rule: u32,
+    /// Whether its sources are those that the rule [separates](Rule::separates).
+    is_separate: bool,
     /// The sources that match only the source side.
     one_sided: Arc<Vec<AlertId>>,
     /// The sources that match both sides; they mute no target that also matches both.
@@ -151,7 +153,11 @@ impl Inhibitor {
             let rule = &index.rules.list[number];
             pack(&rule.equal, labels, &mut values);
             let sources = index.sources.get_mut(index.rules.classes[number]);
-            let side = Side { rule: number as u32, is_target: rule.target.matches(labels) };
+            let side = Side {
+                rule: number as u32,
+                is_target: rule.target.matches(labels),
+                is_separate: rule.separates(labels),
+            };
             change(sources.expect("each class has a table"), &values, side);
         }
     }
@@ -162,6 +168,7 @@ impl Inhibitor {
 struct Side {
     rule: u32,
     is_target: bool,
+    is_separate: bool,
 }
 
 impl Index {
@@ -200,7 +207,7 @@ impl Index {
 
 impl<F: FnMut(AlertId) -> bool> Query<'_, F> {
     /// Returns the inhibition of a target: the first rule that applies, with its live source of the
-    /// lowest id. Returns `None` if the target is not inhibited.
+    /// lowest id, a heartbeat's last. Returns `None` if the target is not inhibited.
     pub fn inhibited_by(&mut self, target: &Labels) -> Option<Inhibition> {
         let rules = &self.index.rules;
         rules.by_target.find(target, &mut self.scratch.rules);
@@ -220,6 +227,9 @@ impl<F: FnMut(AlertId) -> bool> Query<'_, F> {
 
     fn inhibition(&mut self, slot: &Slot, target: &Labels) -> Option<Inhibition> {
         let rule = &self.index.rules.list[slot.rule as usize];
+        if slot.is_separate && rule.separates(target) {
+            return None;
+        }
         let mut source = self.first_live(&slot.one_sided);
         if !slot.two_sided.is_empty() && !rule.source.matches(target) {
             // `None` sorts first, so the lower of two ids is not simply `Option::min`.
@@ -252,7 +262,7 @@ impl Sources {
         self.0.get(shard_of(values)).and_then(|it| it.get(values)).map_or(&[], |it| it)
     }
 
-    fn add(&mut self, values: &[u8], Side { rule, is_target }: Side, id: AlertId) {
+    fn add(&mut self, values: &[u8], Side { rule, is_target, is_separate }: Side, id: AlertId) {
         let shards = Arc::make_mut(&mut self.0);
         shards.resize_with(SHARDS, Arc::default);
         let shard = Arc::make_mut(&mut shards[shard_of(values)]);
@@ -260,9 +270,9 @@ impl Sources {
             shard.insert(Arc::from(values), Arc::default());
         }
         let slots = Arc::make_mut(shard.get_mut(values).expect("the list was just ensured"));
-        let at = slots.binary_search_by_key(&rule, |it| it.rule).unwrap_or_else(|at| {
+        let at = slots.binary_search_by_key(&(rule, is_separate), Slot::key).unwrap_or_else(|at| {
             slots.reserve_exact(usize::from(slots.is_empty()));
-            slots.insert(at, Slot { rule, ..Slot::default() });
+            slots.insert(at, Slot { rule, is_separate, ..Slot::default() });
             at
         });
         let list = slots[at].list(is_target);
@@ -271,8 +281,11 @@ impl Sources {
         }
     }
 
-    fn take(&mut self, values: &[u8], Side { rule, is_target }: Side, id: AlertId) {
-        let Ok(at) = self.slots(values).binary_search_by_key(&rule, |it| it.rule) else { return };
+    fn take(&mut self, values: &[u8], Side { rule, is_target, is_separate }: Side, id: AlertId) {
+        let Ok(at) = self.slots(values).binary_search_by_key(&(rule, is_separate), Slot::key)
+        else {
+            return;
+        };
         let shard = Arc::make_mut(&mut Arc::make_mut(&mut self.0)[shard_of(values)]);
         let slots = Arc::make_mut(shard.get_mut(values).expect("just seen"));
         let list = slots[at].list(is_target);
@@ -289,6 +302,10 @@ impl Sources {
 }
 
 impl Slot {
+    const fn key(&self) -> (u32, bool) {
+        (self.rule, self.is_separate)
+    }
+
     const fn list(&mut self, two_sided: bool) -> &mut Arc<Vec<AlertId>> {
         if two_sided { &mut self.two_sided } else { &mut self.one_sided }
     }

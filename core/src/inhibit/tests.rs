@@ -43,6 +43,30 @@ fn muted(inhibitor: &Inhibitor, alerts: &[Labels], live: &[bool]) -> Vec<Option<
     alerts.iter().map(|target| Some(query.inhibited_by(target)?.source.0)).collect()
 }
 
+#[test]
+fn heartbeats_inhibit_each_other_only_through_a_rule_that_names_their_label() {
+    let job = |name, severity| {
+        labels(&[("alertname", HEARTBEAT_ALERT), ("heartbeat", name), ("severity", severity)])
+    };
+    let other = |severity| labels(&[("alertname", "Other"), ("severity", severity)]);
+    let alerts = [job("a", "critical"), other("critical"), job("b", "warning"), other("warning")];
+    let (critical, warning) =
+        (("severity", Op::Equal, "critical"), ("severity", Op::Equal, "warning"));
+    let (plain, named) = (
+        rule(&[critical], &[warning], &[]),
+        rule(&[("heartbeat", Op::Equal, "a")], &[warning], &[]),
+    );
+    for (rule, live, expected) in [
+        (&plain, [true, false], [None, Some(0)]),
+        (&plain, [true, true], [Some(1), Some(1)]),
+        (&named, [true, false], [Some(0), Some(0)]),
+    ] {
+        let found = muted(&inhibitor(vec![rule.clone()], &alerts), &alerts, &live);
+        assert_eq!(found[2..], expected, "{rule:?} {live:?}");
+    }
+    assert!(!plain.inhibits(&alerts[0], &alerts[2]) && named.inhibits(&alerts[0], &alerts[2]));
+}
+
 #[derive(Deserialize)]
 struct Vector {
     request: Request,

@@ -18,13 +18,14 @@ use super::{
     Acknowledgement, ManualEscalation, Override,
     acknowledgement::print,
     escalation::{Count, GroupStart, MovedStart},
-    heartbeat::Sign,
+    heartbeat::{Sign, sender::SenderFailure},
+    job_result::Failure,
     manual::Move,
     message::{Message, MessageId},
 };
 use crate::{
     alert::firing::{Cause, End, Status},
-    label::{Matchers, Mode, parse},
+    label::{Labels, Matchers, Mode, parse},
     nflog::{Entry, Key, Value, codec, hashes::sorted},
     time::Timestamp,
 };
@@ -39,6 +40,7 @@ const ACKNOWLEDGEMENT_END: &str = "campana/acknowledgement-resolved";
 const COUNT: &str = "campana/escalation";
 const HANDOFF: &str = "campana/handoff";
 const HEARTBEAT: &str = "campana/heartbeat";
+const HEARTBEAT_SENDER: &str = "campana/heartbeat-sender";
 const MANUAL_ESCALATION: &str = "campana/manual-escalation";
 const MESSAGE: &str = "campana/message";
 const NOTICE: &str = "campana/notice";
@@ -70,6 +72,8 @@ pub(crate) enum Id {
     Handoff(Arc<str>),
     /// A heartbeat, with the hash of its expected labels.
     Heartbeat(Arc<str>, Option<u64>),
+    /// A heartbeat, with the hash of the labels of a sender that it does not list.
+    Sender(Arc<str>, u64),
     Message(MessageId),
     /// Something that only one member should do, such as the notice of an acknowledgement, with the
     /// hash of its destination.
@@ -93,6 +97,8 @@ pub(crate) enum Content {
     /// It was done.
     Notice,
     Override(Arc<Override>),
+    /// `None` after a success.
+    Sender(Option<Arc<SenderFailure>>),
     /// The record is damaged or in another format, and is only passed on.
     Unknown,
 }
@@ -123,6 +129,7 @@ impl Id {
             COUNT => Self::Count(hash()?, name()),
             HANDOFF => Self::Handoff(name()),
             HEARTBEAT => Self::Heartbeat(name(), hash()),
+            HEARTBEAT_SENDER => Self::Sender(name(), hash()?),
             MANUAL_ESCALATION => Self::ManualEscalation(name()),
             MESSAGE => Self::Message(MessageId(hash()?)),
             NOTICE => Self::Notice(hash()?, name()),
@@ -142,6 +149,7 @@ impl Id {
             Self::Message(id) => (MESSAGE, &Arc::from("-"), Some(id.0)),
             Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
             Self::Override(id) => (OVERRIDE, id, None),
+            Self::Sender(name, hash) => (HEARTBEAT_SENDER, name, Some(*hash)),
         };
         static NO_HASH: OnceBox<Arc<str>> = OnceBox::new();
         let no_hash = || NO_HASH.get_or_init(|| Box::new("-".into())).clone();
@@ -259,10 +267,24 @@ impl Fields {
                     at: self.time("failed-again").unwrap_or(since),
                     since,
                     beat,
+                    failure: self.failure(),
                 });
                 let last = failure.or(beat.map(Sign::Beat));
                 Content::Heartbeat(last.or(self.time("configured").map(Sign::Configured))?)
             }
+            Id::Sender(..) => Content::Sender(match self.time("failed") {
+                Some(since) => {
+                    let sender: BTreeMap<String, String> =
+                        serde_json::from_str(&self.text("sender")?).ok()?;
+                    Some(Arc::new(SenderFailure {
+                        sender: Labels::from_pairs(sender),
+                        since,
+                        at: self.time("failed-again").unwrap_or(since),
+                        failure: self.failure(),
+                    }))
+                }
+                None => None,
+            }),
         })
     }
 
@@ -300,10 +322,9 @@ impl Fields {
                 self.put_time("since", *since);
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
-            Content::Heartbeat(Sign::Failed { at, since, beat }) => {
+            Content::Heartbeat(Sign::Failed { at, since, beat, failure }) => {
                 // Released versions take `failed` as the start of the alert.
-                self.put_time("failed", *since);
-                self.put_time("failed-again", (at != since).then_some(*at));
+                self.put_failure(*since, *at, failure);
                 self.put_time("beat", *beat);
             }
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
@@ -328,7 +349,12 @@ impl Fields {
                     &serde_json::to_string(&**it).expect("plain data encodes"),
                 );
             }
-            Content::Message(None) | Content::Notice => {}
+            Content::Sender(Some(failed)) => {
+                let sender = BTreeMap::from_iter(failed.sender.iter());
+                self.put_text("sender", &serde_json::to_string(&sender).expect("strings encode"));
+                self.put_failure(failed.since, failed.at, &failed.failure);
+            }
+            Content::Message(None) | Content::Notice | Content::Sender(None) => {}
             Content::Override(it) => {
                 self.put_text("schedule", &it.schedule);
                 self.put_text("person", &it.person);
@@ -340,6 +366,23 @@ impl Fields {
             Content::Unknown => return,
         }
         self.0.insert("format".into(), Value::Int(FORMAT));
+    }
+
+    fn failure(&mut self) -> Failure {
+        match self.text("unreadable") {
+            Some(reason) => Failure::Unreadable(reason.into()),
+            None => Failure::Reported(self.text("result").unwrap_or_default().into()),
+        }
+    }
+
+    fn put_failure(&mut self, since: Timestamp, at: Timestamp, failure: &Failure) {
+        self.put_time("failed", since);
+        self.put_time("failed-again", (at != since).then_some(at));
+        match failure {
+            Failure::Reported(result) if result.is_empty() => {}
+            Failure::Reported(result) => self.put_text("result", result),
+            Failure::Unreadable(reason) => self.put_text("unreadable", reason),
+        }
     }
 
     fn group_start(&mut self) -> Option<GroupStart> {

@@ -6,6 +6,7 @@ use core::{cell::RefCell, ops::Range, time::Duration};
 use super::{
     Acknowledgement, Acknowledgements, ManualEscalation, Override, Overrides,
     escalation::Count,
+    heartbeat::sender::SenderFailure,
     manual::ManualEscalations,
     message::{Message, MessageId, Messages},
     record::{Content, Id, ON_CALL_RETENTION, Record},
@@ -47,12 +48,12 @@ impl OnCallSnapshot {
         self.0.len()
     }
 
-    /// As [`encode`](Self::encode), without the messages, which have phone numbers.
+    /// As [`encode`](Self::encode), without the messages, which have phone numbers, and the other
+    /// records that no replay reads.
     pub(crate) fn encode_for_history(&self) -> impl Iterator<Item = (Key, Entry)> {
-        let kept = self
-            .0
-            .iter()
-            .filter(|it| !matches!(it.0, Id::Handoff(_) | Id::Message(_) | Id::Notice(..)));
+        let kept = self.0.iter().filter(|it| {
+            !matches!(it.0, Id::Handoff(_) | Id::Message(_) | Id::Notice(..) | Id::Sender(..))
+        });
         kept.map(|(id, record)| (id.encode(), record.encode()))
     }
 
@@ -169,6 +170,19 @@ impl OnCallStore {
     pub(crate) fn has_heartbeat(&self, name: &str) -> bool {
         let next = self.records.iter_from(&Id::Heartbeat(name.into(), None)).next();
         matches!(next, Some((Id::Heartbeat(it, _), _)) if **it == *name)
+    }
+
+    /// Returns the failure, if any, in each record of a heartbeat's unlisted senders.
+    pub(crate) fn senders(
+        &self,
+        name: &Arc<str>,
+    ) -> impl Iterator<Item = Option<&Arc<SenderFailure>>> {
+        let all = self.records.iter_from(&Id::Sender(name.clone(), 0));
+        let own = all.take_while(move |(id, _)| matches!(id, Id::Sender(of, _) if of == name));
+        own.map(|(_, record)| match &record.content {
+            Content::Sender(failure) => failure.as_ref(),
+            _ => None,
+        })
     }
 
     /// Returns the number of changes that wait to be polled.

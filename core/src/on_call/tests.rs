@@ -81,7 +81,8 @@ fn overrides_group_counts_and_failed_jobs_in_format_1_are_read_and_expire() {
         Some(&Content::Heartbeat(heartbeat::Sign::Failed {
             at: at(7),
             since: at(7),
-            beat: Some(at(3))
+            beat: Some(at(3)),
+            failure: job_result::Failure::Reported("".into()),
         }))
     );
     records.sweep(at(432_000), None, 10);

@@ -130,6 +130,19 @@ impl Table {
         self.found(scratch).any(|it| it.state(now) == State::Active)
     }
 
+    /// Returns the last end in a period, after its start, of a matching silence that nobody has
+    /// expired.
+    pub(crate) fn scheduled_end(
+        &self,
+        labels: &Labels,
+        period: core::ops::RangeInclusive<Timestamp>,
+        scratch: &mut Scratch,
+    ) -> Option<Timestamp> {
+        self.find(labels, *period.start(), &mut scratch.slots);
+        let ends = self.found(scratch).filter(|silence| silence.updated_at < silence.ends_at);
+        ends.map(|silence| silence.ends_at).filter(|end| period.contains(end)).max()
+    }
+
     /// As [`silenced_by`](Self::silenced_by), for a stored alert.
     pub(crate) fn alert_silenced_by(
         &self,

@@ -17,7 +17,7 @@ use crate::{
     config::Config,
     history::{EventKind, GapCause, NotificationRecord, RecordedHistory, ReplayInput},
     label::Labels,
-    on_call::heartbeat::ALERT_NAME,
+    on_call::{Period, heartbeat::ALERT_NAME},
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
 
@@ -185,9 +185,17 @@ fn explain<'a>(
     let mut reasons = Vec::new();
     if labels.get("alertname") == Some(ALERT_NAME) {
         let mut heartbeats = config.extensions().heartbeats.as_slice().iter();
-        reasons.push(match heartbeats.find(|it| it.alert_labels == *labels) {
-            Some(it) if !it.has_timeout() => "its heartbeat has no timeout".into(),
-            Some(it) => format!("its heartbeat has the timeout {}", format_prometheus(it.timeout)),
+        // The alert of an unlisted sender has further labels.
+        let has = |(name, value): (&str, &str)| labels.get(name) == Some(value);
+        let own = heartbeats.find(|heartbeat| heartbeat.alert_labels.iter().all(has));
+        reasons.push(match own.map(|heartbeat| &heartbeat.period) {
+            Some(Period::Switch) => "its heartbeat has no timeout".into(),
+            Some(Period::Timeout(timeout)) => {
+                format!("its heartbeat has the timeout {}", format_prometheus(*timeout))
+            }
+            Some(Period::Schedule(schedule)) => {
+                format!("its heartbeat has the schedule {}", schedule.describe())
+            }
             None => "no heartbeat raises an alert with these labels".into(),
         });
     }

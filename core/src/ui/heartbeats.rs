@@ -9,7 +9,11 @@ use super::{
     formatting::{brief, grouped, short},
     layout::icon,
 };
-use crate::on_call::HeartbeatStatus;
+use crate::{
+    label::Labels,
+    on_call::{HeartbeatStatus, Period},
+    time::Timestamp,
+};
 
 /// Maximum heartbeats that the status page lists, the missing ones first. The API lists all.
 const PAGE_HEARTBEATS_MAX: usize = 200;
@@ -17,7 +21,7 @@ const PAGE_HEARTBEATS_MAX: usize = 200;
 /// Lists the heartbeats, the missing ones first. Without any, there is no section.
 pub(super) fn section(cx: Context<'_>) -> Markup {
     let mut all: Vec<&HeartbeatStatus> = cx.view.heartbeats().iter().collect();
-    all.sort_by_key(|it| !it.is_missing);
+    all.sort_by_key(|status| status.firing_alerts() == 0);
     html! { @if !all.is_empty() {
         section.card.flat #heartbeats aria-labelledby="hh" {
             h2.head #hh {
@@ -30,7 +34,8 @@ pub(super) fn section(cx: Context<'_>) -> Markup {
             div.wide tabindex="0" role="group" aria-labelledby="hh" { table {
                 thead { tr {
                     th scope="col" { "Name" } th scope="col" { "State" }
-                    th.num.wideonly scope="col" { "Timeout" } th.num scope="col" { "Last beat" }
+                    th.num.wideonly scope="col" { "Timeout or schedule" }
+                    th.num scope="col" { "Last beat" } th.num scope="col" { "Next beat due" }
                 } }
                 tbody { @for status in all.iter().take(PAGE_HEARTBEATS_MAX) { (row(cx, status)) } }
             } }
@@ -49,19 +54,30 @@ fn row(cx: Context<'_>, status: &HeartbeatStatus) -> Markup {
         }
         td {
             @if status.is_missing {
-                @let alert = format!("/alerts/{}", heartbeat.alert_labels.fingerprint());
-                a.to.bad href=(cx.link(&alert, &[])) {
-                    (icon("bad")) "missing for " (cx.age(status.timeout_at()))
-                }
-            } @else if status.last_beat().is_some() {
+                (firing(cx, &heartbeat.alert_labels, "missing", status.timeout_at()))
+            } @else if status.state() == "up" {
                 span.to { (icon("ok")) "up" }
-            } @else if !heartbeat.has_timeout() {
+            } @else if status.state() == "new" {
                 span.to { "no report yet" }
-            } @else {
-                span.to { "first beat due " (cx.wait(status.due_at())) }
+            }
+            @for failed in &status.failed_senders {
+                @let sender = short(&failed.report.sender.to_string(), 120).to_string();
+                @let state = format!("{sender} failed");
+                div { (firing(cx, &failed.alert_labels, &state, failed.report.since)) }
             }
         }
-        td.num.wideonly { @if heartbeat.has_timeout() { (brief(heartbeat.timeout)) } @else { "none" } }
+        td.num.wideonly { @match &heartbeat.period {
+            Period::Switch => "none",
+            Period::Timeout(timeout) => (brief(*timeout)),
+            Period::Schedule(schedule) => (schedule.describe()),
+        } }
         td.num { @match status.last_beat() { Some(at) => (cx.time(at)), None => "never" } }
+        td.num { @if !heartbeat.is_switch() && !status.is_missing { (cx.time(status.due_at())) } }
     } }
+}
+
+/// Links to an alert that fires.
+fn firing(cx: Context<'_>, labels: &Labels, state: &str, since: Timestamp) -> Markup {
+    let alert = format!("/alerts/{}", labels.fingerprint());
+    html! { a.to.bad href=(cx.link(&alert, &[])) { (icon("bad")) (state) " for " (cx.age(since)) } }
 }

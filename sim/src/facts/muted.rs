@@ -48,20 +48,33 @@ pub(super) fn of(
     let (schedule, skew) = (cluster.schedule, cluster.skew);
     let labels = &schedule.alerts[alert];
     let own = schedule.silences.iter().zip(silences).filter(|(it, _)| it.selector.matches(labels));
-    let mut all: Vec<Bounds> = own.map(|(_, active)| active[member].clone()).collect();
+    // After a planned mute, a heartbeat has the same grace as after a start.
+    let timeout = schedule.settings.heartbeat_timeout.filter(|_| labels.group == Alert::HEARTBEAT);
+    let grace = timeout.map_or(0.0, |it| it.min(rules::HEARTBEAT_GRACE_MAX));
+    // After a silence or an interval, the grace holds only a firing alert, and so is not certain.
+    let with_grace = |silence: Span, active: &Bounds| {
+        let ends_on_schedule = active.may.contains(silence.until);
+        let grace = Times::between(silence.until, silence.until + grace + 2.0 * skew);
+        let may = if timeout.is_some() && ends_on_schedule {
+            active.may.or(&grace)
+        } else {
+            active.may.clone()
+        };
+        Bounds { must: active.must.clone(), may }
+    };
+    let mut all: Vec<Bounds> =
+        own.map(|(silence, active)| with_grace(silence.span, &active[member])).collect();
     let mut add = |loaded: Bounds, must: &Times, may: &Times| {
         all.push(Bounds { must: loaded.must.and(must), may: loaded.may.and(may) });
     };
-    // After a window, a heartbeat has the same grace as after a start.
-    let timeout = schedule.settings.heartbeat_timeout.filter(|_| labels.group == Alert::HEARTBEAT);
-    let grace = timeout.map_or(0.0, |it| it.min(rules::HEARTBEAT_GRACE_MAX));
     for config in schedule.reloads.iter().map(|it| &it.1).chain([&schedule.config]) {
         let window =
             config.window.filter(|it| it.0.matches(labels)).map(|it| it.1.widened(0.0, grace));
         let times = Times::from_iter(window.into_iter().chain(config.quiet));
         let loaded = cluster
             .with_config(member, |it| (it.window, it.quiet) == (config.window, config.quiet));
-        add(loaded, &times.widened(-skew, -skew), &times.widened(skew, skew));
+        let after_quiet = Times::from_iter(config.quiet.map(|quiet| quiet.widened(0.0, grace)));
+        add(loaded, &times.widened(-skew, -skew), &times.or(&after_quiet).widened(skew, skew));
     }
     all.push(inhibited.clone());
     Bounds {

@@ -76,7 +76,7 @@ impl Coverage {
             }
         }
         if checks_notifications {
-            for status in view.heartbeats().iter().filter(|it| it.is_missing) {
+            for status in view.heartbeats().iter().filter(|status| status.firing_alerts() > 0) {
                 missed.remove(&Part::Heartbeat(status.heartbeat.name.clone()));
             }
             for window in firing.iter().flat_map(|labels| config.muting_windows(labels, now)) {

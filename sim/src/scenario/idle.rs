@@ -29,8 +29,7 @@ pub(super) fn next_wait(view: &View) -> Result<Option<Wait>, String> {
     let alerts = view.alerts.iter().map(|(_, entry)| &entry.alert);
     let firing: Vec<_> = alerts.filter(|alert| !alert.is_resolved(now)).collect();
     // The server renews the alerts of missing heartbeats.
-    let is_posted =
-        |it: &&&Alert| view.heartbeats().iter().all(|own| own.heartbeat.alert_labels != it.labels);
+    let is_posted = |it: &&&Alert| view.heartbeats().iter().all(|own| !own.raises(&it.labels));
     let alert_ends =
         firing.iter().filter(is_posted).map(|it| it.ends_at.at).filter(|end| *end < now + ENDLESS);
     let silences = view.silences.iter().filter(|silence| silence.ends_at > now);

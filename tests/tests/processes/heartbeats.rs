@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 campana_tests::on_both! {
     a_beat_survives_a_kill_and_a_window_mutes_the_alert,
     a_get_is_a_beat_unless_it_comes_from_another_site,
+    a_link_preview_is_neither_a_report_nor_a_refused_post,
     amtool_lists_the_alert_that_a_window_mutes: "needs amtool",
 }
 
@@ -144,6 +145,39 @@ fn a_get_is_a_beat_unless_it_comes_from_another_site(executable: &Path) {
             ("job", &[], "200", "up"),
         ],
     );
+}
+
+fn a_link_preview_is_neither_a_report_nor_a_refused_post(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let path = directory.path().join("extensions.yml");
+    let flags = [format!("--config.extensions-file={}", path.display())];
+    for anonymous in ["post, read, metrics", "read, metrics"] {
+        let rules = format!("anonymous: [{anonymous}], grants: [{{users: [ann], may: [post]}}]");
+        fs::write(directory.path().join("token"), "t".repeat(32)).expect("it is writable");
+        let token = "tokens: [{user: ann, token_file: token}]";
+        fs::write(&path, format!("heartbeats: [{{name: job}}]\naccess: {{{rules}, {token}}}"))
+            .expect("it is writable");
+        let host = Host::start(executable, MAIN, &flags).expect("it starts");
+        let to = host.program().address();
+        for header in [
+            "User-Agent: Mozilla/5.0 (compatible; Discordbot/2.0)",
+            "User-Agent: Synapse (bot; +https://github.com/matrix-org/synapse)",
+            "User-Agent: WhatsApp/2.23.20.0",
+            "Sec-Purpose: prefetch;prerender",
+        ] {
+            let request = format!(
+                "GET /api/v2/heartbeats/job/fail HTTP/1.1\r\nHost: {to}\r\nConnection: close\r\n\
+                 {header}\r\n\r\n"
+            );
+            assert_eq!(http::raw(to, request.as_bytes()).expect("a response").status, 403);
+        }
+        assert_eq!(get(&host, "/api/v2/heartbeats")[0]["state"], "new");
+        let metrics = host.program().request("GET", "/metrics", b"").expect("a response").text();
+        let mut refused = metrics.lines().filter(|line| line.starts_with("campana_posts_refused"));
+        assert!(refused.all(|line| line.ends_with(" 0")), "{metrics}");
+        let status = beat(&host, "job", "User-Agent: Slackbot 1.0\r\n", "");
+        assert_eq!(status, if anonymous.contains("post") { 200 } else { 401 });
+    }
 }
 
 #[test]

@@ -452,11 +452,13 @@ fn the_scripts_for_senders_raise_and_resolve_their_alerts() {
     let yaml = page.blocks(&["yaml"]);
     let block = |key| *yaml.iter().find(|it| it.contains(key)).expect("the page has it");
     let token = "0123456789abcdef0123456789abcdef";
+    let job_token = token.to_uppercase();
     let access = block("access:").replace("  grants:", "  anonymous: [read]\n  grants:");
     for (name, text) in [
         ("e.yml", &*(access + block("instance: db1"))),
         ("http.yml", block("credentials_file")),
         ("monitors.token", token),
+        ("jobs.token", &job_token),
     ] {
         fs::write(home.join(name), text).expect("the directory is writable");
     }
@@ -471,6 +473,7 @@ fn the_scripts_for_senders_raise_and_resolve_their_alerts() {
         let client = built_program("campanactl");
         let setup =
             format!("backup.sh() {{ return {status}; }}; campanactl() {{ {client:?} \"$@\"; }}");
+        let token = if script.contains("/heartbeats/") { &job_token } else { token };
         let mut shell = Command::new("bash");
         shell.args(["-c", &format!("{setup}\n{script}")]).env("TOKEN", token).env("HOME", home);
         let output = Output::of(shell.current_dir(home));

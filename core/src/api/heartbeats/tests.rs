@@ -3,26 +3,48 @@
 use alloc::{format, string::String};
 use core::time::Duration;
 
+use self::Verdict::{Beat, Failure, Nothing, Unreadable};
 use super::*;
 use crate::{
-    api::{BodyEnds, OTHER_BODY_MAX},
+    api::{OTHER_BODY_MAX, ReportBody},
     label::Matchers,
     on_call::{
-        BeatError, Heartbeat, Heartbeats,
-        job_result::{
-            Outcome::{self, *},
-            ResultTexts,
-        },
+        Heartbeat, Heartbeats,
+        heartbeat::Judgement,
+        job_result::{self, Outcome, REPORT_BODY_MAX, ResultTexts},
     },
 };
 
-fn heartbeat(timeout: Duration) -> Heartbeat {
+const TIMEOUT: Period = Period::Timeout(Duration::from_secs(60));
+
+/// An [`Outcome`] without its text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Verdict {
+    Beat,
+    Failure,
+    Nothing,
+    Unreadable,
+}
+
+impl Verdict {
+    const fn of(outcome: &Outcome) -> Self {
+        match outcome {
+            Outcome::Beat => Beat,
+            Outcome::Failure(job_result::Failure::Reported(_)) => Failure,
+            Outcome::Failure(job_result::Failure::Unreadable(_)) => Unreadable,
+            Outcome::Nothing => Nothing,
+        }
+    }
+}
+
+fn heartbeat(period: Period) -> Heartbeat {
     Heartbeat {
         name: "job".into(),
         matchers: Matchers::default(),
         expect: Labels::empty(),
-        timeout,
+        period,
         alert_labels: Labels::empty(),
+        annotations: Labels::empty(),
         texts: ResultTexts::default(),
     }
 }
@@ -35,24 +57,39 @@ fn indexed(all: impl IntoIterator<Item = Heartbeat>) -> Heartbeats {
 fn expecting<'a>(sets: impl IntoIterator<Item = &'a [(&'a str, &'a str)]>) -> Heartbeats {
     indexed(sets.into_iter().map(|set| Heartbeat {
         expect: Labels::from_pairs(set.iter().copied()),
-        ..heartbeat(Duration::MAX)
+        ..heartbeat(Period::Switch)
     }))
 }
 
-fn judge(all: &Heartbeats, target: &str, body: &[u8]) -> Result<(Vec<usize>, Outcome), BeatError> {
-    let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    all.judge(&read_report(&format!("job{path}"), query, body).expect(target))
+fn judgement(all: &Heartbeats, target: &str, body: &[u8]) -> Judgement {
+    let target = &format!("job{target}");
+    let path = target.split('?').next().unwrap_or_default();
+    let report = report(&Head { method: "POST", target, headers: &[] }, path, body);
+    all.judge(&report).expect("the name is known")
 }
 
-fn outcome(heartbeat: Heartbeat, target: &str, body: &[u8]) -> Outcome {
-    let (_, outcome) = judge(&indexed([heartbeat]), target, body).expect(target);
-    outcome
+/// Returns the selected heartbeats and the verdict.
+fn judge(all: &Heartbeats, target: &str, body: &[u8]) -> (Vec<usize>, Verdict) {
+    let Judgement { selected, outcome, .. } = judgement(all, target, body);
+    (selected, Verdict::of(&outcome))
+}
+
+fn outcome(heartbeat: Heartbeat, target: &str, body: &[u8]) -> Verdict {
+    let (_, verdict) = judge(&indexed([heartbeat]), target, body);
+    verdict
 }
 
 /// Returns the outcome for a switch, and that for a heartbeat with a timeout.
-fn outcomes(target: &str, body: &[u8]) -> [Outcome; 2] {
-    [Duration::MAX, Duration::from_secs(60)]
-        .map(|timeout| outcome(heartbeat(timeout), target, body))
+fn outcomes(target: &str, body: &[u8]) -> [Verdict; 2] {
+    [Period::Switch, TIMEOUT].map(|period| outcome(heartbeat(period), target, body))
+}
+
+/// Asserts the verdict of each of the targets, which are separated by spaces.
+#[track_caller]
+fn assert_targets(verdict: Verdict, targets: &str) {
+    for target in targets.split(' ') {
+        assert_eq!(outcomes(target, b""), [verdict; 2], "{target}");
+    }
 }
 
 #[test]
@@ -72,10 +109,10 @@ fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expecte
         ("of=db1/fail?create=1", "db1", Failure),
         ("of=db1&status=up&msg=OK/fail", "db1", Failure),
         ("of=db1&status=down&msg=/var/log", "db1", Failure),
-        ("of=db1&day=2027/01/13", "db1", Beat),
+        ("of=db1&day=2027/01/13", "db1", Unreadable),
         ("of=db1&run=ci/812345", "db1", Beat),
         ("of=db1&dir=/srv/resources", "db1", Beat),
-        ("of=db1&host=10.0.0.1/1", "db1", Beat),
+        ("of=db1&host=10.0.0.1/1", "db1", Unreadable),
         ("of=db1/run", "db1", Nothing),
         ("of=db1/finished", "db1", Beat),
         ("of=/var/1", "/var", Failure),
@@ -100,25 +137,78 @@ fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expecte
         ("of=db1&rc=1&link=https://h/?of=db2", "db1", Failure),
         ("rc=0&of=db1/start", "db1", Nothing),
     ] {
-        let (selected, found) = judge(&all, &format!("?{query}"), b"").expect(query);
+        let (selected, found) = judge(&all, &format!("?{query}"), b"");
         let selected = Vec::from_iter(selected.iter().map(|index| values[*index]));
         assert_eq!((&*selected, found), (&[value][..], outcome), "{query}");
     }
 }
 
 #[test]
-fn a_slash_in_a_value_is_no_result() {
-    let beats = "?net=10.20.0.0/24 ?dir=/var/log ?shard=2/4 ?dir=/var/run ?repo=/srv/borg/1 \
-        ?link=https://ci/job/42 ?dir=/srv/start ?net=10.0.0.0/8?create=1 ?instance=1/0/24 \
-        ?net=10.0.0.0/8&instance=db1 ?dir=/var/log/ ?status=ok&dir=/run /0?dir=/run";
-    let failures = "?host=db1/1 ?instance=10.0.0.1/1 ?instance=/a/b/2 ?host=/1 ?/1 \
-        ?dir=/var/log/fail ?shard=2/4/error ?net=10.0.0.0/8/fail?create=1 ?repo=%2Fsrv%2F1/1 \
-        ?dir=/srv&host=db1/1";
-    let others = "?host=db1/start ?host=db1/starting ?instance=10.0.0.1/run ?host=db1/log ?/start";
-    for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
-        for target in targets.split(' ') {
-            assert_eq!(outcomes(target, b""), [outcome; 2], "{target}");
-        }
+fn the_end_of_a_query_is_a_result_a_value_or_ambiguous() {
+    assert_targets(
+        Beat,
+        "?dir=/srv/data ?net=10.0.0.0%2F8 ?dir=%2Fvar%2Flog ?dir=/var/log/ ?run=ci/256 ?a=b/0 \
+         ?net=10.0.0.0/8&instance=db1 ?status=ok&dir=/var/run ?repo=/srv/1?status=up /0?dir=/run \
+         /0?disk=sda/1 ?dir=/srv/resources ?instance=db1/0 ?host=db1%2Ffail",
+    );
+    assert_targets(
+        Failure,
+        "?instance=10.0.0.1/1 ?instance=/a/b/2 ?host=/1 ?/1 ?dir=/var/log/fail ?shard=2/4/error \
+         ?net=10.0.0.0/8/fail?create=1 ?status=ok&instance=db1/1 ?rc=1&host=db1/1 ?a=b;c/down",
+    );
+    assert_targets(Nothing, "?instance=10.0.0.1/run ?instance=db1/log ?/start ?state=run&a=b/1");
+    assert_targets(
+        Unreadable,
+        "?net=10.20.0.0/24 ?dir=/var/log ?shard=2/4 ?dir=/var/run ?repo=/srv/borg/1 ?a=b/255 \
+         ?link=https://ci/job/42 ?host=db1/starting ?net=10.0.0.0/8?create=1 ?rc=0/1 \
+         ?repo=%2Fsrv%2F1/1 ?status=odd&host=db1/1",
+    );
+}
+
+#[test]
+fn the_sender_is_the_set_or_the_instance_or_named_by_the_format() {
+    let webhook = r#"{"status": "firing", "groupKey": "{}:{job=\"a\"}"}"#;
+    let kuma = r#"{"heartbeat": {"status": 0}, "monitor": {"id": 7, "name": "shop"}}"#;
+    let (plain, sites) = (indexed([heartbeat(TIMEOUT)]), expecting([&[("site", "eu")][..]]));
+    for (all, target, body, sender, is_unlisted) in [
+        (&plain, "/1?rid=5&instance=", "", &[][..], false),
+        (&plain, "?instance=db1/1?rid=5", "", &[("instance", "db1")], true),
+        (&plain, "/0?instance=db1", webhook, &[("instance", "db1")], true),
+        (&plain, "/0", webhook, &[("group_key", "{}:{job=\"a\"}")], true),
+        (&plain, "", kuma, &[("monitor_id", "7")], true),
+        (&sites, "/1?site=eu", "", &[("site", "eu")], false),
+        (&sites, "/1?site=us&rid=5", "", &[("site", "us")], true),
+        (&sites, "?site=us/fail", "", &[("site", "us")], true),
+    ] {
+        let found = judgement(all, target, body.as_bytes());
+        let expected = Labels::from_pairs(sender.iter().copied());
+        assert_eq!((found.sender, found.is_unlisted), (expected, is_unlisted), "{target} {body}");
+    }
+    let long = |end| judgement(&plain, &format!("?instance={}{end}", "é".repeat(999)), b"").sender;
+    assert!(long(1) != long(2) && long(1).as_bytes().len() < 300);
+}
+
+#[test]
+fn a_failure_names_its_result_or_its_fix_but_no_output() {
+    let output = format!("status={}", "secret ".repeat(20));
+    for (target, body, parts) in [
+        ("/3", "secret", &["exit status 3"][..]),
+        ("/oom-kill", "", &["oom-kill"]),
+        ("?instance=a/7", "", &["exit status 7"]),
+        ("?status=down&msg=secret", "", &["status=\"down\""]),
+        ("?status=offline", "", &["offline", "job/0", "failure_text"]),
+        ("?repo=/secret/1", "", &["/1 at the end of \"repo\"", "%2F"]),
+        ("", r#"{"log": "secret"}"#, &["JSON", "job/0"]),
+        ("", &output, &["status=(a text of 139 bytes)"]),
+    ] {
+        let outcome = judgement(&indexed([heartbeat(TIMEOUT)]), target, body.as_bytes()).outcome;
+        let Outcome::Failure(
+            job_result::Failure::Reported(text) | job_result::Failure::Unreadable(text),
+        ) = outcome
+        else {
+            panic!("{target} {body}: {outcome:?}")
+        };
+        assert!(parts.iter().all(|part| text.contains(part)) && !text.contains("secret"), "{text}");
     }
 }
 
@@ -130,22 +220,21 @@ fn a_beat_selects_every_set_that_is_among_its_labels() {
         &[("site", "eu")],
         &[("state", "1")],
     ]);
-    let selected = |target| judge(&all, target, b"").ok();
-    assert_eq!(selected("?host=b&site=eu&other=x"), Some(([1, 2].into(), Beat)));
-    assert_eq!(selected("?host=&site=eu"), Some(([2].into(), Beat)));
-    assert_eq!(selected("?state=1"), Some(([3].into(), Beat)));
-    assert_eq!([selected("?host=a"), selected("")], [None, None]);
+    assert_eq!(judge(&all, "?host=b&site=eu&other=x", b""), ([1, 2].into(), Beat));
+    assert_eq!(judge(&all, "?host=&site=eu", b""), ([2].into(), Beat));
+    assert_eq!(judge(&all, "?state=1", b""), ([3].into(), Beat));
     let only = expecting([&[("host", "a")][..]]);
-    assert_eq!(
-        [judge(&only, "", b"").is_ok(), judge(&only, "?host=b", b"").is_ok()],
-        [true, false]
-    );
+    for (all, target, count) in
+        [(&all, "?host=a", 0), (&all, "", 0), (&only, "", 1), (&only, "?host=b", 0)]
+    {
+        assert_eq!(judgement(all, target, b"").selected.len(), count, "{target}");
+    }
 }
 
 fn with_texts(success: &[&str], failure: &[&str]) -> Heartbeat {
     let owned = |texts: &[&str]| texts.iter().map(|text| String::from(*text)).collect();
     let texts = ResultTexts { success: owned(success), failure: owned(failure) };
-    Heartbeat { texts, ..heartbeat(Duration::from_secs(60)) }
+    Heartbeat { texts, ..heartbeat(TIMEOUT) }
 }
 
 #[test]
@@ -167,15 +256,20 @@ fn the_configured_texts_decide() {
         ("/log", "BAD", [Failure, Nothing, Failure]),
         ("/log", "all GOOD", [Nothing; 3]),
         ("/fail", "all GOOD", [Failure; 3]),
-        ("?host=a/1", "all GOOD", [Failure; 3]),
+        ("?instance=a/1", "all GOOD", [Failure; 3]),
+        ("?host=a/1", "all GOOD", [Unreadable; 3]),
+        ("?host=a/1", "BAD", [Failure, Unreadable, Failure]),
+        ("/0?status=start", "BAD", [Failure, Nothing, Failure]),
+        ("", r#"{"log": "other"}"#, [Nothing, Nothing, Beat]),
+        ("?service_result=odd&rc=1", "all GOOD", [Unreadable; 3]),
         ("", r#"{"status": "failed", "log": "all GOOD"}"#, [Failure; 3]),
-        ("?result=17", "all GOOD", [Beat, Beat, Failure]),
+        ("?result=17", "all GOOD", [Failure; 3]),
         ("/start", "all GOOD, one BAD", [Nothing; 3]),
-        ("?host=a/start", "all GOOD, one BAD", [Nothing; 3]),
+        ("?instance=a/start", "all GOOD, one BAD", [Nothing; 3]),
         ("?state=run", "all GOOD", [Nothing; 3]),
-        ("?dir=/run", "all GOOD, one BAD", [Failure, Beat, Failure]),
+        ("?instance=a/log", "all GOOD, one BAD", [Failure, Nothing, Failure]),
         ("?status=Error:+none+of+it", "all GOOD", [Beat; 3]),
-        ("?status=Error:+x&host=a/1", "", [Failure; 3]),
+        ("?status=Error:+x&instance=a/1", "", [Failure; 3]),
         ("?status=Completed+0+failed", "", [Nothing, Nothing, Beat]),
         ("", r#"{"receiver": "all GOOD", "status": "resolved"}"#, [Beat, Beat, Nothing]),
     ] {
@@ -189,7 +283,7 @@ fn a_beat_without_a_request_needs_no_success_text() {
     let all = indexed([with_texts(&["GOOD"], &["BAD"])]);
     for (note, outcome) in [("none", Beat), ("BAD", Failure)] {
         let report = JobReport::of_labels("job".into(), &Labels::from_pairs([("note", note)]));
-        assert_eq!(all.judge(&report), Ok(([0].into(), outcome)));
+        assert_eq!(Verdict::of(&all.judge(&report).expect("known").outcome), outcome);
     }
 }
 
@@ -202,53 +296,57 @@ fn multipart(log: &str, status: &str) -> String {
 }
 
 #[test]
-fn paths_and_queries() {
-    let beats = "/0 /success /RESOLVED /up ?status=RESOLVED ?status=204 ?status_code=299 ?rc=0 \
-        ?success=1 ?status=running /complete /finished ?state=ohio ?status=up&msg=OK&ping= ?msg=done \
-        ?exit_code=exited&exit_status=0 ?result=success&exit_code=killed&exit_status=TERM \
-        ?SERVICE_RESULT=success&EXIT_STATUS=24 /success?exit_status=24 \
-        ?status=200+OK ?status=ok&result=17 ?result=failed:+0,+passed:+12 ?state=terminated&rc=0 \
-        ?status=Failed:+0+Passed:+12 ?status=Error+count+0 ?status=no_errors ?status=OK,+1+error \
-        /0?dir=/var/log/error /0?link=https://h/?status=failed ?rc=0&dir=/var/log \
-        ?status=No+critical+errors ?status=0+files+failed ?status=Critical+errors:+0 \
-        ?status=Completed,+nothing+failed ?status=Finished,+non-fatal+warnings \
-        ?status=Completed:+0+errors ?status=Found+0+errors ?status=Tests:+0+failed,+12+passed \
-        ?status=Errors:+none+found ?status=Error-free+run ?status=failed:+0%2F12 \
-        ?status=Errors:+0+Time:+1.5s /0?result=Deleted+3+failed+jobs ?rc=0&result=error.log \
-        ?status=Backup:+error+free ?status=Error+code:+0 ?status=Error:+nil \
-        ?status=Done:+0+errors+2+warnings ?status=Tests:+0+failed+12+passed \
-        ?status=Files:+12+Errors:+0+Done ?status=0+of+120+failed ?status=No+errors+2027-01-03";
-    let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
-        /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
-        ?status=503 ?status=199 ?status=300 ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 \
-        ?exit_status= ?exit_status=SEGV ?exit_status=RTMIN+3 ?exit_code=exited&exit_status=1 \
-        ?result=timeout&exit_status=0 ?MONITOR_SERVICE_RESULT=start-limit-hit /KILL?status=ok \
-        ?result=success&exit_code=1 /success?status=down /000 ?http_code=0 ?http_code= \
-        ?status=500+Internal+Server+Error ?status=SIGKILL ?result=ABORTED ?result=1 ?success=no \
-        ?exitCode=1 ?exit-code=1 ?statusCode=500 ?ok=false ?status=Fatal /FAIL \
-        ?status=PartiallyFailed ?result=Timed+out ?status=Error:+rc=2 ?status=FAILED! \
-        ?status=Backup+failed. ?status=FAILED_WITH_ERRORS ?status=Finished+with+errors \
-        ?status=Failed:+no+space ?status=Aborted+by+user ?result=Passed:+9,+failed:+3 \
-        /0?status=Error:+x ?status=Error:+0+bytes+written ?status=Error:+0.0.0.0:80+refused \
-        ?status=Failed:+free+space+too+low ?result=Passed:+0+Failed:+3 \
-        ?status=Disk+0+failed ?status=Error+code:+2 /0?status=Backup+failed. /0?status=FAILED! \
-        ?status=Errors:+0+Failed:+3 ?status=0+passed+3+failed ?status=Disk+0+failed+3+times \
-        ?status=Passed:+0+Failed:+3+tests ?status=Failed:+0+files+0+bytes \
-        ?status=Fatal+error:+free+space+is+low ?status=Backup+FAILED+(00:12:45) \
-        ?state=run&rc=1 /fail?status=start ?state=complete&status_code=1 \
-        ?state=run&result=2 ?rc=&job=a/run ?status=finished&result=job+failed \
-        ?status=finished&host=db1/1 ?state=run&host=db1/1";
-    let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1 \
-        /starting /run /in_progress /run?rc=1 ?status=in_progress ?state=run ?status=START \
-        ?state=starting&status_code=0";
-    for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
-        for target in targets.split(' ') {
-            assert_eq!(outcomes(target, b""), [outcome; 2], "{target}");
+fn a_result_in_the_path_decides_alone() {
+    for (verdict, paths) in [
+        (Beat, "/0 /success /RESOLVED /up /complete /completed /finished /warning"),
+        (Failure, "/fail /1 /-1 /200 /000 /KILL /TERM /RTMIN+3 /killed /oom-kill /terminated"),
+        (Nothing, "/start /starting /run /in_progress /log /exec-condition"),
+        (Unreadable, "/finish /exited /$EXIT_STATUS /1.5"),
+    ] {
+        for (query, body) in [
+            ("", ""),
+            ("?status=down", "RC=4\nFILES=12\n"),
+            ("?service_result=success", r#"{"status": "ok"}"#),
+            ("?state=run&a=b/fail", r#"{"files": 3}"#),
+            ("?status=odd&a=b/1", r#"{"heartbeat": {"status": 0}}"#),
+        ] {
+            for path in paths.split(' ') {
+                let target = format!("{path}{query}");
+                assert_eq!(outcomes(&target, body.as_bytes()), [verdict; 2], "{target} {body}");
+            }
         }
     }
-    for status in ["finish", "exited", "$EXIT_STATUS", "1.5"] {
-        assert!(read_report(&format!("job/{status}"), "", b"").is_none(), "{status}");
-    }
+}
+
+#[test]
+fn the_fields_of_a_query() {
+    assert_targets(
+        Beat,
+        "?status=RESOLVED ?status=204 ?status_code=299 ?rc=0 ?success=1 ?status=up&msg=OK&ping= \
+         ?msg=done ?exit_code=exited&exit_status=0 ?SERVICE_RESULT=success&EXIT_STATUS=24 \
+         ?status=200+OK ?status=WARNING ?state=completed ?state=ohio&rc=0 \
+         ?service_result=success&status=down&state=run ?status=up&msg=it+will+expire+in+2+days",
+    );
+    assert_targets(
+        Failure,
+        "?status=TRIGGERED ?status=down&status=up ?state=2 ?status=503 ?status=199 ?status=300 \
+         ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 ?exit_status= ?exit_status=SEGV \
+         ?exit_status=RTMIN+3 ?exit_code=exited&exit_status=1 ?result=timeout&exit_status=0 \
+         ?MONITOR_SERVICE_RESULT=start-limit-hit&rc=0 ?result=success&exit_status=TERM \
+         ?http_code=0 ?http_code= ?status=500+Internal+Server+Error ?status=SIGKILL ?result=1 \
+         ?success=no ?exitCode=1 ?exit-code=1 ?statusCode=500 ?ok=false ?status=PartiallyFailed \
+         ?result=Timed+out ?state=run&rc=1 ?status=ok&result=17 ?state=terminated&rc=0",
+    );
+    assert_targets(
+        Nothing,
+        "?service_result=exec-condition&exit_status=1 ?status=in_progress ?state=run \
+         ?status=START ?state=starting&status_code=0",
+    );
+    assert_targets(
+        Unreadable,
+        "?status=running ?state=ohio ?status= ?status=Error:+disk+full ?status=No+errors \
+         ?status=failed;again ?status=100% ?service_result=odd&rc=0 ?status=odd&msg=a+Testing",
+    );
 }
 
 #[test]
@@ -271,30 +369,39 @@ fn a_failure_is_found_in_a_report_but_not_in_output() {
         (&multipart("down", "up"), Beat),
         (r#"{"heartbeat": {"status": 1}, "state": "ohio", "status": 200.0}"#, Beat),
         (r#"{"status": 201, "exit_code": null}"#, Beat),
-        (r#"{"result": {"errors": []}, "status": ["failed"]}"#, Beat),
-        (r#"{"result": "[error] disk full"}"#, Failure),
-        (r#"{"steps": [{"status": "error"}]}"#, Beat),
+        (r#"{"result": {"errors": []}, "status": ["failed"]}"#, Unreadable),
+        (r#"{"result": "[error] disk full"}"#, Unreadable),
+        (r#"{"steps": [{"status": "error"}]}"#, Unreadable),
+        (r#"[{"status": "ok"}]"#, Unreadable),
+        (r#"{"log": "broken "quotes"", "status": "failed"}"#, Unreadable),
+        ("\u{feff}{\"status\": \"failed\"}", Failure),
+        (r#"{"Data": {"ParsedResult": "Warning"}}"#, Beat),
+        ("{ }", Beat),
+        ("[]", Beat),
+        ("[1] done", Beat),
+        ("[INFO] done", Beat),
         ("{\"status\": \"error\"}\n{\"status\": \"ok\"}", Beat),
         ("GET /?a&status=down&b returned 200", Beat),
-        ("status=error msg=retrying\nstatus=ok", Beat),
+        ("status=error msg=retrying\nstatus=ok", Unreadable),
     ] {
         assert_eq!(outcomes("", body.as_bytes()), [outcome; 2], "{body}");
     }
 }
 
 #[test]
-fn every_way_to_report_an_exit_status_has_the_same_outcome() {
+fn every_field_with_an_exit_status_has_the_same_outcome() {
     let (beat, failure) = ([Beat; 2], [Failure; 2]);
     // Another field, and the outcomes with it of 0, of a stop signal and of any other status.
     for (name, value, [zero, stopped, other]) in [
         ("log", "done", [beat, failure, failure]),
-        ("result", "17", [beat, failure, failure]),
-        ("http_code", "", [beat, failure, failure]),
+        ("result", "17", [failure; 3]),
+        ("http_code", "", [failure; 3]),
         ("msg", "the key will expire in 9 days", [beat, failure, failure]),
         ("status", "ok", [beat, failure, failure]),
+        ("status", "odd", [beat, failure, failure]),
         ("status", "down", [failure; 3]),
         ("status", "firing", [[Failure, Beat], failure, failure]),
-        ("result", "success", [beat, beat, failure]),
+        ("result", "success", [beat, failure, failure]),
         ("service_result", "success", [beat; 3]),
         ("service_result", "timeout", [failure; 3]),
     ] {
@@ -308,8 +415,8 @@ fn every_way_to_report_an_exit_status_has_the_same_outcome() {
                     part(name, value) + &part(key, status) + "--b--\r\n",
                 ]
             };
-            let (path, query) = (format!("/{status}"), format!("?rc={status}"));
-            for (target, key) in [(&*path, "OTHER"), (&query, "OTHER"), ("", "EXIT_STATUS")] {
+            let (appended, query) = (format!("?instance=a/{status}"), format!("?rc={status}"));
+            for (target, key) in [(&*appended, "OTHER"), (&query, "OTHER"), ("", "EXIT_STATUS")] {
                 for body in bodies(key) {
                     assert_eq!(outcomes(target, body.as_bytes()), expected, "{target} {body}");
                 }
@@ -387,11 +494,36 @@ fn a_failure_is_found_wherever_a_long_output_is_cut() {
             part("\"data\"", &kuma) + "--b--\r\n",
             kuma,
         ] {
-            let mut ends = BodyEnds::default();
-            body.as_bytes().chunks(1 + shift * 5000).for_each(|it| ends.push(it));
-            let kept = ends.finish();
-            assert!(kept.len() <= OTHER_BODY_MAX);
+            let mut report = ReportBody::default();
+            body.as_bytes()
+                .chunks(500 + shift * 5000)
+                .for_each(|part| report.push(part, |_| false));
+            let kept = report.finish(true);
+            assert!(kept.len() < OTHER_BODY_MAX + 10);
             assert_eq!(outcomes("", &kept), [Failure; 2], "{shift}");
+        }
+    }
+}
+
+#[test]
+fn the_texts_need_the_whole_body() {
+    let collect = |middle: &str, length: usize, is_complete| {
+        let mut body = alloc::vec![b' '; length];
+        body[length / 2..][..middle.len()].copy_from_slice(middle.as_bytes());
+        let mut report = ReportBody::default();
+        body.chunks(1 << 20).for_each(|part| report.push(part, |_| true));
+        report.finish(is_complete)
+    };
+    for (middle, length, is_complete, verdict) in [
+        ("BAD", REPORT_BODY_MAX, true, Failure),
+        ("fine", 100_000, true, Beat),
+        ("fine", REPORT_BODY_MAX + 1, true, Unreadable),
+        ("fine", 100, false, Unreadable),
+    ] {
+        let body = collect(middle, length, is_complete);
+        assert_eq!(outcome(with_texts(&[], &["BAD"]), "/0", &body), verdict, "{length}");
+        if verdict == Unreadable {
+            assert_eq!(outcome(heartbeat(TIMEOUT), "", &body), Beat, "{length}");
         }
     }
 }

@@ -14,8 +14,8 @@ use crate::{
 };
 
 keys! {
-    /// The permissions of clients. They are `health`, `metrics`, `read`, `post`, `acknowledge`,
-    /// `silence`, `override`, `reload` and `admin`.
+    /// The permissions of clients. They are `health`, `metrics`, `read`, `post`, `beat`,
+    /// `acknowledge`, `silence`, `override`, `reload` and `admin`.
     pub(super) AccessKeys as "access_rules" {
         /// A reverse proxy that is trusted to name the user.
         "proxy": ProxyKeys,
@@ -60,7 +60,12 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abor
     if !rules.allows_anybody(Permission::Post) {
         let text = "no client has the permission post, so all alerts are refused; grant it to \
                     Prometheus";
-        context.fail_check(at, text);
+        // A server may be meant only for the reports of jobs.
+        if rules.allows_anybody(Permission::Beat) {
+            context.warn_missed_notifications(at, text);
+        } else {
+            context.fail_check(at, text);
+        }
     }
     for (token, at) in rules.tokens.iter().zip(&tokens) {
         if rules.any_user.is_empty() && !rules.users.contains_key(&token.user) {

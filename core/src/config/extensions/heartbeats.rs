@@ -3,12 +3,13 @@
 use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::name;
+use super::{name, schedules::read_zone};
 use crate::{
     config::raw::fields::{add_matchers, text_map},
+    interval::{Location, parse_location},
     label::{Labels, Matcher, Matchers, Op},
     on_call::{
-        Heartbeat, Heartbeats,
+        Heartbeat, Heartbeats, JobSchedule, Period,
         heartbeat::{ALERT_NAME, NAME_LABEL},
         job_result::ResultTexts,
     },
@@ -19,6 +20,9 @@ use crate::{
 /// Maximum number of heartbeats, each label set of `expect` counted as one. Each has a record that
 /// all members store. A configuration with more is rejected.
 const HEARTBEATS_MAX: usize = 10_000;
+
+/// How long after a scheduled time the beat may come, unless `grace` is set.
+const GRACE_DEFAULT: Duration = Duration::from_secs(3600);
 
 pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Heartbeats, Abort> {
     let (mut all, mut names) = (Vec::new(), BTreeSet::new());
@@ -37,17 +41,65 @@ keys! {
         /// Label sets, such as `{cluster: eu}`, of which each needs its own beats and has its own
         /// alert.
         "expect": [{"string"}],
-        /// Longest time between two beats. Cannot be 0, and is required with `matchers`. Without
-        /// it, only a reported failure raises the alert.
+        /// Longest time between two beats. Cannot be 0. `matchers` need it or `schedule`. Without
+        /// either, only a reported failure raises the alert.
         "timeout": "duration" => or_derived("none"),
+        /// When the job runs, as five cron fields such as `30 2 * * 1-5`. Replaces `timeout`.
+        "schedule": "string",
+        /// IANA time zone of `schedule`, such as `Europe/Berlin`.
+        "location": "string" => or_derived("UTC"),
+        /// How long after a time of `schedule` the beat may come. Cannot be 0.
+        "grace": "duration" => or_derived("1h"),
         /// Further labels of the alert, such as `severity`.
         "labels": {"string"},
+        /// Further annotations of the alert, such as `runbook_url`. A `summary` or `description`
+        /// precedes campana's own.
+        "annotations": {"string"},
         /// Case-sensitive strings, of which a request must have one in its body or query to be a
         /// beat. None can be empty.
         "success_text": ["string"],
         /// Case-sensitive strings that make a request a failure if its body or query has one, also
         /// beside a `success_text`. None can be empty.
         "failure_text": ["string"],
+    }
+}
+
+/// The keys that say when beats are due.
+#[derive(Default)]
+struct Timing {
+    timeout: Option<Duration>,
+    schedule: Option<String>,
+    location: Option<Location>,
+    grace: Option<Duration>,
+}
+
+impl Timing {
+    /// Returns the period of the entry `at`, or what is wrong with its keys.
+    fn period(self, at: &Cursor<'_>, name: &str) -> Result<Period, Abort> {
+        let Some(expression) = self.schedule else {
+            if self.location.is_some() || self.grace.is_some() {
+                return Err(at.fail(format!(
+                    "location and grace need a schedule in heartbeat {name:?}; add one, or remove \
+                     them and include the grace in timeout"
+                )));
+            }
+            return Ok(self.timeout.map_or(Period::Switch, Period::Timeout));
+        };
+        if self.timeout.is_some() {
+            return Err(at.fail(format!(
+                "heartbeat {name:?} has both schedule and timeout; remove one, and use grace for \
+                 the time that a scheduled job may take"
+            )));
+        }
+        let location =
+            self.location.unwrap_or_else(|| parse_location("UTC").expect("UTC is a time zone"));
+        match JobSchedule::new(&expression, location, self.grace.unwrap_or(GRACE_DEFAULT)) {
+            Ok(schedule) => Ok(Period::Schedule(schedule.into())),
+            Err(error) => Err(at.fail(format!(
+                "invalid schedule {expression:?} in heartbeat {name:?}: {error}; write minute, \
+                 hour, day, month and weekday, for example '30 2 * * 1-5'"
+            ))),
+        }
     }
 }
 
@@ -58,7 +110,8 @@ fn add_entry(
     names: &mut BTreeSet<Arc<str>>,
     all: &mut Vec<(Heartbeat, Matchers)>,
 ) -> Result<(), Abort> {
-    let (mut name, mut timeout, mut labels) = (None, None, Labels::empty());
+    let (mut name, mut labels, mut annotations) = (None, Labels::empty(), Labels::empty());
+    let mut timing = Timing::default();
     let (mut matchers, mut sets) = (Vec::new(), Vec::new());
     let mut texts = ResultTexts::default();
     let before = at.complaints();
@@ -70,15 +123,12 @@ fn add_entry(
             "labels" => labels = read_labels(&at, context)?,
             "success_text" => texts.success = read_texts(&at, key)?,
             "failure_text" => texts.failure = read_texts(&at, key)?,
-            _ => {
-                timeout = read_duration(&at)?;
-                if at.node.is_null() {
-                    return Err(at.fail("timeout is empty; write for example 5m, or remove it"));
-                }
-                if timeout.is_some_and(|it| it.is_zero()) {
-                    return Err(at.fail("timeout must not be zero; write for example 5m"));
-                }
-            }
+            "annotations" => annotations = read_annotations(&at, context)?,
+            "timeout" => timing.timeout = read_wait(&at, key)?,
+            "schedule" => timing.schedule = Some(at.text().unwrap_or_default().into()),
+            "location" => timing.location = Some(read_zone(&at)?),
+            "grace" => timing.grace = read_wait(&at, key)?,
+            _ => unreachable!("{key} is declared, and needs a reader"),
         }
         Ok(())
     })?;
@@ -86,10 +136,19 @@ fn add_entry(
         return Ok(());
     }
     let name = name.ok_or_else(|| at.fail("missing name in heartbeat; add name: NAME"))?;
+    let period = timing.period(at, &name)?;
     // An alert never reports a failure, so such a heartbeat could not be missing.
-    let timeout = timeout.or(matchers.is_empty().then_some(Duration::MAX)).ok_or_else(|| {
-        at.fail(format!("missing timeout in heartbeat {name:?}; add for example timeout: 5m"))
-    })?;
+    if period == Period::Switch && !matchers.is_empty() {
+        let text = format!("missing timeout in heartbeat {name:?}; add for example timeout: 5m");
+        return Err(at.fail(text));
+    }
+    if period == Period::Switch && !texts.success.is_empty() && texts.failure.is_empty() {
+        let text = format!(
+            "heartbeat {name:?} has success_text, but no failure_text, timeout or schedule, so a \
+             report without that text notifies nobody; add one of them"
+        );
+        context.fail_check(at, text);
+    }
     if sets.is_empty() {
         sets.push(Labels::empty());
     }
@@ -113,8 +172,9 @@ fn add_entry(
             name: name.clone(),
             matchers: matchers.clone(),
             expect,
-            timeout,
+            period: period.clone(),
             alert_labels,
+            annotations: annotations.clone(),
             texts: texts.clone(),
         };
         all.push((heartbeat, condition));
@@ -155,6 +215,26 @@ fn read_expect(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Labels>, Ab
         Ok(())
     })?;
     Ok(sets)
+}
+
+/// Reads `timeout` or `grace`.
+fn read_wait(at: &Cursor<'_>, key: &str) -> Result<Option<Duration>, Abort> {
+    let wait = read_duration(at)?;
+    if at.node.is_null() {
+        return Err(at.fail(format!("{key} is empty; write for example 5m, or remove it")));
+    }
+    if wait.is_some_and(|wait| wait.is_zero()) {
+        return Err(at.fail(format!("{key} must not be zero; write for example 5m")));
+    }
+    Ok(wait)
+}
+
+fn read_annotations(at: &Cursor<'_>, context: &Context<'_>) -> Result<Labels, Abort> {
+    let pairs = text_map(at)?;
+    if let Some((name, _)) = pairs.iter().find(|(name, _)| !context.mode.allows_name(name)) {
+        return Err(at.fail(format!("invalid annotation name {name:?}; use letters, digits and _")));
+    }
+    Ok(Labels::from_pairs(pairs))
 }
 
 /// Reads `success_text` or `failure_text`.

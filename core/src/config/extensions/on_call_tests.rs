@@ -61,6 +61,16 @@ fn bad_heartbeats_are_refused_with_file_line_and_fix() {
         ("{name: b, failure_text: [~]}", "empty string in failure_text"),
         ("{name: b, failure_text: }", "write a list of strings"),
         ("{name: b, failure_text: {a: b}}", "[a, b]"),
+        ("{name: b, schedule: '0 0 * *'}", "needs 5 fields, not 4"),
+        ("{name: b, schedule: }", "needs 5 fields, not 0"),
+        ("{name: b, schedule: '0 24 * * *'}", "for example '30 2 * * 1-5'"),
+        ("{name: b, schedule: '0 0 30 2 *'}", "no date matches"),
+        ("{name: b, schedule: '0 0 * * *', timeout: 1h}", "both schedule and timeout"),
+        ("{name: b, schedule: '0 0 * * *', grace: 0s}", "must not be zero"),
+        ("{name: b, schedule: '0 0 * * *', location: Berlin}", "IANA name"),
+        ("{name: b, timeout: 1h, grace: 1h}", "need a schedule"),
+        ("{name: b, location: UTC}", "need a schedule"),
+        ("{name: b, annotations: {'': x}}", "invalid annotation name"),
         (&many, "the limit is 10000"),
     ];
     assert_refused("heartbeats", "{name: a, timeout: 5m}", &cases);

@@ -178,7 +178,7 @@ impl Sections {
     }
 }
 
-fn read_zone(at: &Cursor<'_>) -> Result<Location, Abort> {
+pub(super) fn read_zone(at: &Cursor<'_>) -> Result<Location, Abort> {
     let fix = "write an IANA name such as Europe/Berlin or UTC";
     match at.text().unwrap_or_default() {
         "" => Err(at.fail(format!("location is empty; {fix}"))),

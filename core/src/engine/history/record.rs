@@ -435,7 +435,8 @@ impl History {
             | Id::Handoff(_)
             | Id::Heartbeat(..)
             | Id::Message(_)
-            | Id::Notice(..) => return,
+            | Id::Notice(..)
+            | Id::Sender(..) => return,
         };
         let all = cx.records.acknowledgements();
         let is_released = all.end_by_id(id, hash).is_some_and(|end| end.cause == Cause::Released);

@@ -5,6 +5,8 @@
 //! Every member raises the alert itself, with labels and a start that follow from the record, so
 //! the cluster deduplicates it like an alert that Prometheus sends to all members.
 
+mod senders;
+
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::time::Duration;
 
@@ -16,7 +18,8 @@ use crate::{
     nflog::notified::CLOCK_SKEW_MAX,
     on_call::{
         Heartbeat, HeartbeatStatus, Heartbeats, OnCallStore,
-        heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, NAME_LABEL, Sign},
+        heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, Judgement, NAME_LABEL, Sign},
+        job_result::{Failure, Outcome},
         record::{Id, ON_CALL_RETENTION, Record},
     },
     time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
@@ -78,17 +81,19 @@ struct Schedule {
     renew_at: Instant,
     /// Whether a pause has already delayed the alert since the last beat.
     was_paused: bool,
+    /// When the alerts of the unlisted senders are next checked and renewed, if there are any.
+    senders_at: Option<Instant>,
 }
 
 /// How a beat arrived.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::engine) enum BeatSource {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum BeatSource {
     /// As a firing alert. Senders repeat those, so its record may be delayed.
     Alert,
     /// As a request of its own, whose response waits for the record.
     Request,
     /// As such a request that reports a failure, which raises the alert at once.
-    Failure,
+    Failure(Failure),
 }
 
 fn grace_end(heartbeat: &Heartbeat, now: Timestamp) -> Timestamp {
@@ -96,12 +101,12 @@ fn grace_end(heartbeat: &Heartbeat, now: Timestamp) -> Timestamp {
 }
 
 /// Returns the history record of the gap that a beat ends, if it is long enough.
-fn gap(status: &HeartbeatStatus, beat: Sign) -> Option<Detail> {
+fn gap(status: &HeartbeatStatus, beat: Timestamp) -> Option<Detail> {
     let from = status.last.at();
     let heartbeat = &status.heartbeat;
     let is_long = !status.last.is_failure()
-        && beat.at().since(from) > heartbeat.timeout / HEARTBEAT_GAP_DIVISOR;
-    is_long.then(|| Detail::BeatGap(heartbeat.id().encode(), from, beat.at()))
+        && beat.since(from) > heartbeat.period.tolerance() / HEARTBEAT_GAP_DIVISOR;
+    is_long.then(|| Detail::BeatGap(heartbeat.id().encode(), from, beat))
 }
 
 fn firing<'a>(alerts: &'a Store, labels: &Labels, now: Timestamp) -> Option<&'a Alert> {
@@ -109,11 +114,27 @@ fn firing<'a>(alerts: &'a Store, labels: &Labels, now: Timestamp) -> Option<&'a 
     Some(&entry.alert).filter(|alert| !alert.is_resolved(now))
 }
 
+fn raise(
+    labels: &Labels,
+    annotations: &Labels,
+    start: Timestamp,
+    now: Timestamp,
+    posts: &mut AlertBatch,
+) {
+    let times =
+        (Some(Stamp::utc(start.min(now))), Some(Stamp::utc(now + HEARTBEAT_ALERT_VALIDITY)));
+    posts.push_labels(labels, annotations, "", times);
+}
+
 fn resolve(alerts: &Store, labels: &Labels, now: Timestamp, posts: &mut AlertBatch) {
     if let Some(alert) = firing(alerts, labels, now) {
         let times = (Some(Stamp::utc(alert.starts_at.at.min(now))), Some(Stamp::utc(now)));
         posts.push_labels(labels, &alert.annotations, "", times);
     }
+}
+
+fn sender_alerts(statuses: &[HeartbeatStatus]) -> impl Iterator<Item = &Labels> {
+    statuses.iter().flat_map(|status| &status.failed_senders).map(|sender| &sender.alert_labels)
 }
 
 impl HeartbeatMonitor {
@@ -167,8 +188,8 @@ impl HeartbeatMonitor {
             let is_missing = firing(state.alerts, &heartbeat.alert_labels, now.wall).is_some();
             let (last, not_before, schedule) = match old.by_key.get(&key) {
                 Some(&at) => {
-                    let HeartbeatStatus { last, not_before, .. } = old.statuses[at];
-                    (last, not_before, old.schedules[at].clone())
+                    let HeartbeatStatus { last, not_before, .. } = &old.statuses[at];
+                    (last.clone(), *not_before, old.schedules[at].clone())
                 }
                 None => {
                     let stored = records.get(&key).and_then(Sign::of);
@@ -178,29 +199,48 @@ impl HeartbeatMonitor {
                         is_unwritten: false,
                         renew_at: now.instant,
                         was_paused: false,
+                        senders_at: None,
                     };
-                    let last = stored.unwrap_or(Sign::Configured(now.wall)).at_most(now.wall);
+                    let last = stored.unwrap_or(&Sign::Configured(now.wall)).at_most(now.wall);
                     let grace_left = state.downtime.left_of(heartbeat.grace(), last.at());
                     (last, now.wall + grace_left, schedule)
                 }
             };
             // This cannot wait for the timer: the next sweep would remove an expired record.
-            keep_record(records, now.wall, &key, last);
-            statuses.push(HeartbeatStatus { heartbeat, is_missing, last, not_before });
+            keep_record(records, now.wall, &key, &last);
+            statuses.push(HeartbeatStatus {
+                heartbeat,
+                is_missing,
+                last,
+                not_before,
+                failed_senders: Vec::new(),
+                excused_until: Timestamp::MIN,
+            });
             self.schedules.push(schedule);
             self.by_key.insert(key, index);
             self.timers.set(index, now.instant);
         }
+        self.statuses = Arc::new(statuses);
+        let heartbeats = state.config.extensions().heartbeats.as_slice();
+        for (index, heartbeat) in heartbeats.iter().enumerate() {
+            let is_first = index == 0 || heartbeats[index - 1].name != heartbeat.name;
+            if is_first {
+                self.load_senders(state, records, index);
+            }
+            let has_senders = !self.statuses[index].failed_senders.is_empty();
+            self.schedules[index].senders_at = has_senders.then_some(now.instant);
+        }
+        let own = heartbeats.iter().map(|heartbeat| &heartbeat.alert_labels);
         let mut current: Vec<&[u8]> =
-            statuses.iter().map(|status| status.heartbeat.alert_labels.as_bytes()).collect();
+            own.chain(sender_alerts(&self.statuses)).map(Labels::as_bytes).collect();
         current.sort_unstable();
         let mut orphans = old.orphans.map(|orphans| orphans.labels).unwrap_or_default();
         let raised = old.statuses.iter().filter(|status| status.is_missing);
         orphans.extend(raised.map(|status| status.heartbeat.alert_labels.clone()));
+        orphans.extend(sender_alerts(&old.statuses).cloned());
         orphans.retain(|labels| current.binary_search(&labels.as_bytes()).is_err());
         self.orphans =
             (!orphans.is_empty()).then_some(Orphans { resolve_at: now.instant, labels: orphans });
-        self.statuses = Arc::new(statuses);
     }
 
     /// Returns the heartbeats, ascending, for which a post has a valid firing alert.
@@ -221,36 +261,92 @@ impl HeartbeatMonitor {
         all
     }
 
+    /// Applies a report, and adds the changes of alerts to `posts`. Returns whether it has cleared
+    /// the failure of an unlisted sender.
+    pub(super) fn on_report(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        judgement: &Judgement,
+        posts: &mut AlertBatch,
+    ) -> bool {
+        if self.is_disabled {
+            return false;
+        }
+        let (now, heartbeats) = (state.now.wall, &state.config.extensions().heartbeats);
+        let Judgement { first, selected, sender, is_unlisted, outcome } = judgement;
+        let heartbeat = &heartbeats.as_slice()[*first];
+        let (source, has_cleared) = match outcome {
+            Outcome::Nothing => return false,
+            Outcome::Failure(failure) if *is_unlisted => {
+                senders::fail(records, now, &heartbeat.name, sender, failure.clone());
+                self.on_sender_report(state, records, *first, posts);
+                return false;
+            }
+            Outcome::Failure(failure) => (BeatSource::Failure(failure.clone()), false),
+            Outcome::Beat => {
+                (BeatSource::Request, senders::succeed(records, now, heartbeats, judgement))
+            }
+        };
+        // The only set of `expect` may leave out its labels, but a person who clears the unlisted
+        // senders does not speak for it.
+        let is_for_others = has_cleared
+            && sender.is_empty()
+            && !heartbeat.expect.is_empty()
+            && self.statuses[*first].is_missing;
+        for &index in selected.iter().filter(|_| !is_for_others) {
+            self.on_beat(state, records, index, &source, posts);
+        }
+        if has_cleared {
+            self.on_sender_report(state, records, *first, posts);
+        }
+        has_cleared
+    }
+
     /// Notes a beat or a failure, and adds the change of its alert to `posts`.
     pub(super) fn on_beat(
         &mut self,
         state: &StateRef<'_>,
         records: &mut OnCallStore,
         index: usize,
-        source: BeatSource,
+        source: &BeatSource,
         posts: &mut AlertBatch,
     ) {
         let now = state.now;
         let Some(status) = Arc::make_mut(&mut self.statuses).get_mut(index) else { return };
         let schedule = &mut self.schedules[index];
-        if let Some(gap) = gap(status, Sign::Beat(now.wall)) {
+        if let Some(gap) = gap(status, now.wall) {
             self.gaps.push(gap);
         }
-        let has_failed = source == BeatSource::Failure;
-        if has_failed {
+        if let BeatSource::Failure(failure) = source {
             let continues = status.is_missing || status.last.is_failure();
             let since = if continues { status.timeout_at().min(now.wall) } else { now.wall };
-            status.last = Sign::Failed { at: now.wall, since, beat: status.last_beat() };
-            schedule.renew_at = now.instant;
+            status.last = Sign::Failed {
+                at: now.wall,
+                since,
+                beat: status.last_beat(),
+                failure: failure.clone(),
+            };
+            schedule.on_failure(now);
         } else {
             status.last = Sign::Beat(now.wall);
         }
         schedule.is_unwritten = true;
         schedule.was_paused = false;
-        if source != BeatSource::Alert || status.is_missing {
+        if *source != BeatSource::Alert || status.is_missing {
             schedule.write_at = now.instant;
         }
+        let has_failed = status.last.is_failure();
         self.check(state, records, index, has_failed, posts);
+    }
+
+    /// Notes that a peer's record of a heartbeat's sender is about to be stored.
+    pub(super) fn on_peer_sender(&mut self, state: &StateRef<'_>, name: &str) {
+        let Some(first) = state.config.extensions().heartbeats.first_of(name) else { return };
+        if let Some(schedule) = self.schedules.get_mut(first) {
+            schedule.senders_at = Some(state.now.instant);
+            self.timers.set(first, state.now.instant);
+        }
     }
 
     /// Takes the beat of a peer's record, which `has_won` the merge or not.
@@ -262,9 +358,9 @@ impl HeartbeatMonitor {
         if !has_won && theirs.at() > now.wall {
             return;
         }
-        let old = self.statuses[index].last;
+        let old = self.statuses[index].last.clone();
         let is_missing = self.statuses[index].is_missing;
-        let last = old.merge(theirs.at_most(now.wall), has_won);
+        let last = old.merge(&theirs.at_most(now.wall), has_won);
         if last.is_failure() && last != old {
             let schedule = &mut self.schedules[index];
             // If the merged state is not the peer's, no record has all of it for the next start.
@@ -273,10 +369,10 @@ impl HeartbeatMonitor {
             schedule.renew_at = now.instant;
         }
         if last != old {
-            if let Some(gap) = gap(&self.statuses[index], last) {
+            if let Some(gap) = gap(&self.statuses[index], last.at()) {
                 self.gaps.push(gap);
             }
-            Arc::make_mut(&mut self.statuses)[index].last = last;
+            Arc::make_mut(&mut self.statuses)[index].last = last.clone();
             self.schedules[index].was_paused = false;
         }
         // Any other change is a later beat, which only makes the timer early. That is harmless.
@@ -336,6 +432,9 @@ impl HeartbeatMonitor {
         posts: &mut AlertBatch,
     ) {
         let now = state.now;
+        if self.schedules[index].senders_at.is_some_and(|at| at <= now.instant) {
+            self.check_senders(state, records, index, may_raise, posts);
+        }
         let status = &mut Arc::make_mut(&mut self.statuses)[index];
         let schedule = &mut self.schedules[index];
         // A clock that was set back must not postpone the alert.
@@ -345,7 +444,7 @@ impl HeartbeatMonitor {
         let kept_until = if is_due && schedule.write(now, records, status) {
             now.wall + RENEWAL_MARGIN
         } else {
-            keep_record(records, now.wall, &schedule.key, status.last)
+            keep_record(records, now.wall, &schedule.key, &status.last)
         };
         let labels = &status.heartbeat.alert_labels;
         if status.is_missing && now.wall < status.timeout_at() {
@@ -356,10 +455,7 @@ impl HeartbeatMonitor {
             schedule.renew_at = now.instant;
         }
         if status.is_missing && may_raise && schedule.renew_at <= now.instant {
-            let start = status.timeout_at();
-            let end = now.wall + HEARTBEAT_ALERT_VALIDITY;
-            let times = (Some(Stamp::utc(start)), Some(Stamp::utc(end)));
-            posts.push_labels(labels, &status.annotations(), "", times);
+            raise(labels, &status.annotations(), status.timeout_at(), now.wall, posts);
             schedule.renew_at = now.instant + HEARTBEAT_ALERT_VALIDITY / 3;
         }
         let next = match status.due_at().min(kept_until).since(now.wall) {
@@ -367,18 +463,26 @@ impl HeartbeatMonitor {
             Duration::ZERO => now.instant + HEARTBEAT_SETTLE_RECHECK,
             left => now.instant + left,
         };
+        let next = schedule.senders_at.map_or(next, |at| at.min(next));
         self.timers
             .set(index, if schedule.is_unwritten { next.min(schedule.write_at) } else { next });
     }
 }
 
 impl Schedule {
+    /// Makes the record and the alert of a failure due.
+    const fn on_failure(&mut self, now: Now) {
+        self.is_unwritten = true;
+        self.write_at = now.instant;
+        self.renew_at = now.instant;
+    }
+
     /// Writes the last beat, unless a peer's record already has it. Returns whether it did.
     fn write(&mut self, now: Now, records: &mut OnCallStore, status: &HeartbeatStatus) -> bool {
         let old = records.get(&self.key);
-        let is_written = old.and_then(Sign::of) != Some(status.last)
+        let is_written = old.and_then(Sign::of) != Some(&status.last)
             && records.put(self.key.clone(), status.last.to_record(now.wall, old), true);
-        let delay = status.heartbeat.timeout / HEARTBEAT_WRITES_PER_TIMEOUT;
+        let delay = status.heartbeat.period.tolerance() / HEARTBEAT_WRITES_PER_TIMEOUT;
         let at = now.instant + delay.min(HEARTBEAT_WRITE_DELAY_MAX);
         // Delayed writes are due at whole seconds, so that many share an fsync.
         let second = Instant::from_nanos(at.as_nanos() / 1_000_000_000 * 1_000_000_000);
@@ -390,20 +494,22 @@ impl Schedule {
 
 /// Makes sure that a heartbeat has a record that does not expire, and that does not lie in the
 /// future, where every restart would count it as a new beat. Returns when to check that again.
-fn keep_record(records: &mut OnCallStore, now: Timestamp, key: &Id, last: Sign) -> Timestamp {
+fn keep_record(records: &mut OnCallStore, now: Timestamp, key: &Id, last: &Sign) -> Timestamp {
     let (record, is_shared) = match records.get(key).map(|record| (record, Sign::of(record))) {
         None => (last.to_record(now, None), true),
         Some((old, Some(sign))) if sign.at() > now + CLOCK_SKEW_MAX => {
             (last.to_record(now, Some(old)), false)
         }
-        // With its timestamp unchanged, a renewed record replaces no later beat.
-        Some((old, _)) if old.expires_at <= now + RENEWAL_MARGIN => {
-            let mut renewed = old.clone();
-            renewed.expires_at = now + ON_CALL_RETENTION;
-            (renewed, true)
-        }
+        Some((old, _)) if old.expires_at <= now + RENEWAL_MARGIN => (renewed(old, now), true),
         Some((old, _)) => return old.expires_at - RENEWAL_MARGIN,
     };
     records.put(key.clone(), record, is_shared);
     now + RENEWAL_MARGIN
+}
+
+/// Returns a record with a later expiry. With its timestamp unchanged, it replaces no later report.
+fn renewed(old: &Record, now: Timestamp) -> Record {
+    let mut renewed = old.clone();
+    renewed.expires_at = now + ON_CALL_RETENTION;
+    renewed
 }

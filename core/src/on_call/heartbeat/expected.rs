@@ -6,13 +6,12 @@ use alloc::{
     vec::Vec,
 };
 
-use crate::label::Labels;
+use crate::{label::Labels, on_call::job_result::ListedValues};
 
 /// The label sets that the heartbeats of one name expect.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ExpectedLabels {
-    /// The values of each label, over all sets.
-    values: BTreeMap<String, BTreeSet<String>>,
+pub(super) struct ExpectedLabels {
+    pub(super) values: ListedValues,
     /// The label names of the sets. Most heartbeats have the same names in every set.
     shapes: BTreeSet<Vec<String>>,
     /// The index of each set's heartbeat, by the set's bytes.
@@ -22,24 +21,9 @@ pub(crate) struct ExpectedLabels {
 impl ExpectedLabels {
     /// Adds the set of the heartbeat with this index.
     pub(super) fn add(&mut self, index: usize, set: &Labels) {
-        for (name, value) in set.iter() {
-            self.values.entry(name.into()).or_default().insert(value.into());
-        }
+        self.values.add(set);
         self.shapes.insert(set.iter().map(|(name, _)| name.into()).collect());
         self.heartbeats.insert(set.as_bytes().into(), index);
-    }
-
-    /// Returns whether any set has this label.
-    pub(crate) fn has_label(&self, name: &str) -> bool {
-        self.values.contains_key(name)
-    }
-
-    /// Returns whether any set has this label with the value that it has in `labels`.
-    pub(crate) fn lists(&self, name: &str, labels: &Labels) -> bool {
-        let (Some(values), Some(value)) = (self.values.get(name), labels.get(name)) else {
-            return false;
-        };
-        values.contains(value)
     }
 
     /// Returns the indexes of the heartbeats whose sets are among `labels`, ascending.

@@ -2,7 +2,9 @@
 
 use alloc::{string::String, sync::Arc};
 
-use super::Claim;
+use memchr::memmem;
+
+use super::query::decode;
 
 /// `success_text` and `failure_text`. The label sets of one heartbeat share them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -11,14 +13,10 @@ pub(crate) struct ResultTexts {
     pub(crate) failure: Arc<[String]>,
 }
 
-/// The parts of a request in which those strings are searched.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct RequestText {
-    /// Without percent-encoding.
-    pub(crate) query: Arc<str>,
-    /// `None` for a beat that is not an HTTP request, as in a configuration test. Such a beat
-    /// needs no `success_text`.
-    pub(crate) body: Option<Arc<str>>,
+/// The strings that a request has.
+pub(super) struct Matches<'a> {
+    pub(super) has_success: bool,
+    pub(super) failure: Option<&'a str>,
 }
 
 impl ResultTexts {
@@ -27,20 +25,16 @@ impl ResultTexts {
         self.success.is_empty() && self.failure.is_empty()
     }
 
-    /// Returns what the strings in a request report, if it has any.
-    pub(super) fn find(&self, request: &RequestText) -> Option<Claim> {
-        let occurs = |text: &String| {
-            request.query.contains(text)
-                || request.body.as_ref().is_some_and(|body| body.contains(text))
+    /// Searches the decoded query, and the body as it was sent.
+    pub(super) fn find(&self, raw_query: &str, body: Option<&[u8]>) -> Matches<'_> {
+        let query = decode(raw_query);
+        let occurs = |text: &&String| {
+            query.contains(*text)
+                || body.is_some_and(|body| memmem::find(body, text.as_bytes()).is_some())
         };
-        if self.failure.iter().any(occurs) {
-            return Some(Claim::Failure);
+        Matches {
+            has_success: self.success.iter().any(|text| occurs(&text)),
+            failure: self.failure.iter().find(occurs).map(String::as_str),
         }
-        self.success.iter().any(occurs).then_some(Claim::Success)
-    }
-
-    /// Returns whether a request is a beat only if it has a `success_text`.
-    pub(super) fn are_required_of(&self, request: &RequestText) -> bool {
-        !self.success.is_empty() && request.body.is_some()
     }
 }

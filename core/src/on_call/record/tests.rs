@@ -58,7 +58,29 @@ fn an_inherited_escalation_is_read_and_written() {
 
 #[test]
 fn a_repeated_failure_is_read_and_written() {
-    let content = read("campana/heartbeat", "-", &[("failed", 1), ("failed-again", 2)], &[]);
+    let times = [("failed", 1), ("failed-again", 2)];
     let [since, at] = [1, 2].map(Timestamp::from_nanos);
-    assert_eq!(content, Content::Heartbeat(Sign::Failed { at, since, beat: None }));
+    for (texts, failure) in [
+        (&[][..], Failure::Reported("".into())),
+        (&[("result", "exit status 3")], Failure::Reported("exit status 3".into())),
+        (&[("unreadable", "why")], Failure::Unreadable("why".into())),
+    ] {
+        let expected = Content::Heartbeat(Sign::Failed { at, since, beat: None, failure });
+        assert_eq!(read("campana/heartbeat", "-", &times, texts), expected);
+    }
+}
+
+#[test]
+fn the_failure_and_the_success_of_a_sender_are_read_and_written() {
+    let (kind, hash) = ("campana/heartbeat-sender", "000000000000000a");
+    let texts = [("sender", r#"{"instance":"db1"}"#), ("result", "exit status 3")];
+    let expected = SenderFailure {
+        sender: Labels::from_pairs([("instance", "db1")]),
+        since: Timestamp::from_nanos(1),
+        at: Timestamp::from_nanos(2),
+        failure: Failure::Reported("exit status 3".into()),
+    };
+    let content = read(kind, hash, &[("failed", 1), ("failed-again", 2)], &texts);
+    assert_eq!(content, Content::Sender(Some(expected.into())));
+    assert_eq!(read(kind, hash, &[], &[]), Content::Sender(None));
 }

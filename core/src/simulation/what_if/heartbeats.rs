@@ -23,7 +23,7 @@ use crate::{
     nflog::Key,
     on_call::{
         Heartbeat,
-        heartbeat::{FAILED, HEARTBEAT_GAP_DIVISOR},
+        heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, IS_MISSING, NAME_LABEL},
     },
     persist::RunLength,
     simulation::{ReplayError, past::read_recorded_config},
@@ -65,8 +65,12 @@ pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, Re
     let (recorded, mut changes) = (versions(script)?, Changes::default());
     let new = candidate.extensions().heartbeats.as_slice();
     let new: BTreeMap<Key, &Heartbeat> = new.iter().map(|it| (it.id().encode(), &**it)).collect();
+    let with_senders =
+        if new.is_empty() { BTreeSet::new() } else { with_failed_senders(script, &recorded) };
     for (key, it) in &new {
-        let why = unknown(it, recorded.get(key).map_or(&[], Vec::as_slice), script);
+        let versions = recorded.get(key).map_or(&[][..], Vec::as_slice);
+        let has_senders = with_senders.contains(&*it.name);
+        let why = unknown(it, versions, script, has_senders);
         let of = if it.expect.is_empty() { String::new() } else { format!(" of {}", it.expect) };
         changes.unknown.extend(why.map(|why| format!("heartbeat {}{of}: {why}", it.name)));
     }
@@ -80,8 +84,10 @@ pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, Re
         remove(script, &versions.iter().map(|(_, it)| it.alert_labels.nflog_hash()).collect());
         for (heartbeat, gap) in new.into_iter().flat_map(|it| gaps.iter().map(move |gap| (it, gap)))
         {
-            let start =
-                gap.raised.filter(|_| gap.has_failed).unwrap_or(gap.from + heartbeat.timeout);
+            let start = gap
+                .raised
+                .filter(|_| gap.has_failed)
+                .unwrap_or(heartbeat.period.deadline_after(gap.from));
             if add(script, heartbeat, start, gap) {
                 changes
                     .moved
@@ -123,9 +129,12 @@ fn unknown(
     new: &Heartbeat,
     versions: &[(Timestamp, Arc<Heartbeat>)],
     script: &Script,
+    has_senders: bool,
 ) -> Option<String> {
-    let longest = versions.iter().map(|(_, it)| it.timeout).max().unwrap_or_default();
+    let longest = versions.iter().map(|(_, old)| old.period.tolerance()).max().unwrap_or_default();
     let recorded = longest / HEARTBEAT_GAP_DIVISOR;
+    let differs =
+        |old: &Heartbeat| old.period != new.period || old.alert_labels != new.alert_labels;
     match versions.first() {
         None => Some("it is new, and history has none of its beats".to_string()),
         Some(_) if versions.iter().any(|(_, it)| it.matchers != new.matchers) => {
@@ -134,17 +143,45 @@ fn unknown(
         Some(_) if versions.iter().any(|(_, recorded)| recorded.texts != new.texts) => {
             Some("history has no requests to search for success_text and failure_text".to_string())
         }
-        Some(_) if new.has_timeout() && versions.iter().any(|(_, it)| !it.has_timeout()) => {
+        Some(_) if !new.is_switch() && versions.iter().any(|(_, old)| old.is_switch()) => {
             Some("history has no gaps of a heartbeat without a timeout".to_string())
         }
-        Some(_) if new.timeout < recorded => {
+        Some(_) if new.period.tolerance() < recorded => {
             Some(format!("history has only gaps of more than {}", format_prometheus(recorded)))
         }
         Some((at, it)) if *at > script.replay_input.begins && **it != *new => {
             Some("history has its beats for only a part of the period".to_string())
         }
+        Some(_) if has_senders && versions.iter().any(|(_, old)| differs(old)) => {
+            Some("the alerts of its unlisted senders are replayed as they were".to_string())
+        }
         Some(_) => None,
     }
+}
+
+/// Returns the beat before an alert's `start`. A schedule allows many; a recorded one goes first.
+fn last_beat(
+    heartbeat: &Heartbeat,
+    start: Timestamp,
+    recorded: &[(Timestamp, Timestamp)],
+) -> Timestamp {
+    let mut beats = recorded.iter().map(|(_, beat)| *beat);
+    let beat = beats.rfind(|beat| *beat < start);
+    beat.filter(|beat| heartbeat.period.deadline_after(*beat) == start)
+        .unwrap_or_else(|| heartbeat.period.beat_before(start))
+}
+
+/// Returns the names of the heartbeats for which history has the alert of an unlisted sender.
+fn with_failed_senders<'a>(script: &'a Script, recorded: &Versions) -> BTreeSet<&'a str> {
+    let versions = recorded.values().flatten();
+    let own = BTreeSet::from_iter(versions.map(|(_, old)| old.alert_labels.as_bytes()));
+    let posted = script.steps.iter().filter_map(|step| alert_of(&step.action));
+    let labels = script.replay_input.saved.alerts.iter().chain(posted).map(|alert| &alert.labels);
+    labels
+        .filter(|labels| labels.get("alertname") == Some(ALERT_NAME))
+        .filter(|labels| !own.contains(labels.as_bytes()))
+        .filter_map(|labels| labels.get(NAME_LABEL))
+        .collect()
 }
 
 /// Returns the gaps of a heartbeat: those of its recorded alerts, and the shorter recorded ones.
@@ -162,12 +199,13 @@ fn gaps(script: &Script, key: &Key, versions: &[(Timestamp, Arc<Heartbeat>)]) ->
         let mut raising = versions.iter().filter(|(_, it)| it.alert_labels == alert.labels);
         let Some((_, old)) = raising.rfind(|(since, _)| *since <= at) else { continue };
         let start = alert.starts_at.at;
-        let has_failed = alert.annotations.get("summary").is_some_and(|it| it.ends_with(FAILED));
+        let has_failed =
+            alert.annotations.get("summary").is_some_and(|it| !it.contains(IS_MISSING));
         match gaps.last_mut().filter(|it| it.until.is_none()) {
             Some(open) => open.until = alert.is_resolved(at).then_some(at),
             None if alert.is_resolved(at) => {}
             None => gaps.push(Gap {
-                from: start - old.timeout,
+                from: last_beat(old, start, &shorter),
                 until: None,
                 raised: Some(start),
                 has_failed,
@@ -222,10 +260,10 @@ fn add(
     script: &mut Script,
     heartbeat: &Heartbeat,
     start: Timestamp,
-    &Gap { until: beat, has_failed, .. }: &Gap,
+    &Gap { from, until: beat, has_failed, .. }: &Gap,
 ) -> bool {
     let grace = if has_failed { Duration::ZERO } else { heartbeat.grace() };
-    let at = raised_at(script, start - heartbeat.timeout..start, grace);
+    let at = raised_at(script, from..start, grace);
     let end = beat.unwrap_or(script.replay_input.ends);
     if end <= at {
         return false;

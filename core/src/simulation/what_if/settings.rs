@@ -79,7 +79,7 @@ fn is_evaluated(keys: &[&str]) -> bool {
         ["people", rest @ ..] => ("via", rest),
         ["schedules", rest @ ..] => ("location fallback rotations", rest),
         ["maintenance_windows", rest @ ..] => ("matchers during until", rest),
-        ["heartbeats", "timeout" | "labels", ..]
+        ["heartbeats", "timeout" | "schedule" | "location" | "grace" | "labels", ..]
         | ["receivers", "on_call" | "on_failure" | "resolve_muted" | "limit", ..]
         | ["receivers", _, "send_resolved"] => return true,
         _ => return false,

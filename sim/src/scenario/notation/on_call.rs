@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
+    label::Labels,
     on_call::{Heartbeat, OverrideError},
     time::Timestamp,
     yaml::{Cursor, Value},
@@ -119,10 +120,19 @@ pub(super) fn monitored(
 /// Returns the alerts that the monitored heartbeats can raise.
 pub(super) fn missing_alerts(scenario: &Scenario, setups: &[Setup]) -> Vec<AlertSpec> {
     let is_monitored = |name: &str| scenario.heartbeats.iter().flatten().any(|it| it == name);
-    let alert = |it: &Heartbeat| {
-        AlertSpec::of(it.alert_labels.iter().map(|(name, it)| (name.into(), it.into())).collect())
+    let own = heartbeats(setups).filter(|heartbeat| is_monitored(&heartbeat.name));
+    let mut alerts = Vec::from_iter(own.map(|heartbeat| heartbeat.alert_labels.clone()));
+    for timed in &scenario.steps {
+        if let Step::Beat(name, labels) = &timed.step {
+            let labels = Labels::from_pairs(labels.iter().map(|(name, value)| (name, value)));
+            let all = setups.iter().map(|setup| &setup.config.extensions().heartbeats);
+            alerts.extend(all.filter_map(|heartbeats| heartbeats.sender_alert(name, &labels)));
+        }
+    }
+    let spec = |labels: &Labels| {
+        AlertSpec::of(labels.iter().map(|(name, value)| (name.into(), value.into())).collect())
     };
-    heartbeats(setups).filter(|it| is_monitored(&it.name)).map(alert).collect()
+    alerts.iter().map(spec).collect()
 }
 
 fn heartbeats(setups: &[Setup]) -> impl Iterator<Item = &Heartbeat> {

@@ -161,9 +161,18 @@ fn a_replay_repeats_manual_escalations() {
     }
 }
 
-fn what_if(history: &RecordedHistory, until: Timestamp, (old, new): (&str, &str)) -> Report {
-    assert!(CONFIG.contains(old), "{old}");
-    let config = load_routing(CONFIG.replace(old, new).as_bytes(), &Settings::default());
+fn what_if(history: &RecordedHistory, until: Timestamp, change: (&str, &str)) -> Report {
+    what_if_of(CONFIG, history, until, change)
+}
+
+fn what_if_of(
+    recorded: &str,
+    history: &RecordedHistory,
+    until: Timestamp,
+    (old, new): (&str, &str),
+) -> Report {
+    assert!(recorded.contains(old), "{old}");
+    let config = load_routing(recorded.replace(old, new).as_bytes(), &Settings::default());
     let candidate = Candidate { config: config.expect("valid"), lacks_templates: false };
     let period = Period { since: Timestamp::EPOCH, until };
     let mut job = Job::new(history, candidate, period).expect("it has history");
@@ -207,6 +216,31 @@ fn what_if_names_each_difference_and_what_it_cannot_know() {
     ] {
         let notes = what_if(&history, until, change).comparison.notes;
         assert!(notes.iter().any(|it| it.contains(note)), "{change:?}: {notes:#?}");
+    }
+}
+
+#[test]
+fn what_if_knows_schedules() {
+    let scheduled = "schedule: '0 * * * *', grace: 10m";
+    let config = CONFIG.replace("timeout: 10m", scheduled);
+    let spec = HostSpec { keeps_history: true, ..HostSpec::new(config.as_str()) };
+    let mut fleet = Fleet::standalone(1, spec).expect("it starts");
+    // It is 09:16:40. The run at 10:00 takes 8 minutes, and the one at 11:00 never ends.
+    fleet.run(51.0 * 60.0 + 20.0);
+    request(&mut fleet, 0, "POST", "/api/v2/heartbeats/job", "");
+    fleet.run(100.0 * 60.0);
+    let (history, (_, until)) = history_of(&mut fleet, 0);
+    let minutes = |count: u64| std::time::Duration::from_secs(60 * count);
+    for (change, expected) in [
+        (("grace: 10m", "grace: 30m"), vec![Difference::Later(minutes(20))]),
+        (("grace: 10m", "grace: 6m"), vec![Difference::New, Difference::Earlier(minutes(4))]),
+        (("'0 * * * *'", "'0 10 * * *'"), vec![Difference::Lost]),
+        ((scheduled, "timeout: 70m"), vec![Difference::Later(minutes(8))]),
+    ] {
+        let report = what_if_of(&config, &history, until, change);
+        let found = report.comparison.changed.iter().map(|changed| changed.difference.clone());
+        assert_eq!(Vec::from_iter(found), expected, "{change:?}");
+        assert!(report.unknown_heartbeats.is_empty(), "{change:?}");
     }
 }
 

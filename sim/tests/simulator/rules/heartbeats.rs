@@ -1,5 +1,8 @@
 //! Heartbeats (docs/ON-CALL.md).
 
+mod planned;
+mod senders;
+
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_core::config::join_extensions;
@@ -75,7 +78,8 @@ fn a_gap_raises_the_alert_once_and_the_next_beat_resolves_it() {
         json!({"alertname": "HeartbeatMissing", "heartbeat": "prometheus", "instance": "p"});
     assert_eq!(alerts[0]["labels"], labels);
     assert_eq!(alerts[0]["startsAt"], test.fleet.stamp(test.began, 900.0));
-    assert_eq!(alerts[0]["annotations"]["summary"], "Heartbeat prometheus is missing");
+    let late = format!("is missing: late since {}", test.fleet.stamp(test.began, 900.0));
+    assert_eq!(alerts[0]["annotations"]["summary"], format!("Heartbeat prometheus {late}"));
     resend(&mut test, 0, "Watchdog/a", 7210..=7210);
     test.until(8000.0);
     test.assert_delivered("pager", &[(901, FIRES), (7231, RESOLVES), (7511, FIRES)]);
@@ -442,7 +446,7 @@ fn a_failure_reaches_every_member_and_outlasts_a_restart() {
     test.until(HOUR);
     for member in 0..3 {
         let summary = &missing(&mut test, member)[0]["annotations"]["summary"];
-        assert_eq!(summary, "Heartbeat job has failed");
+        assert_eq!(summary, "Heartbeat job has failed: exit status 3");
         let (_, listed) = call(&mut test, member, "GET", "/api/v2/heartbeats");
         assert_eq!(listed[0]["lastBeatAt"], test.fleet.stamp(test.began, 10.0));
     }

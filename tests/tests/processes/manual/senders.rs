@@ -82,7 +82,8 @@ fn the_systemd_unit_reports_every_result() {
     let directory = campana_tests::tempdir();
     let home = directory.path();
     let token = "0123456789abcdef0123456789abcdef";
-    fs::write(home.join("monitors.token"), token).expect("the directory is writable");
+    fs::write(home.join("jobs.token"), token).expect("the directory is writable");
+    fs::write(home.join("monitors.token"), token.to_uppercase()).expect("it is writable");
     fs::write(home.join("campana.header"), format!("Authorization: Bearer {token}\n"))
         .expect("the directory is writable");
     let access = block("yaml", "access:").replace("  grants:", "  anonymous: [read]\n  grants:");

@@ -14,8 +14,18 @@ use super::{
     users::{USERS, basic},
 };
 
-const PERMISSIONS: [&str; 9] =
-    ["health", "metrics", "read", "post", "acknowledge", "silence", "override", "reload", "admin"];
+const PERMISSIONS: [&str; 10] = [
+    "health",
+    "metrics",
+    "read",
+    "post",
+    "beat",
+    "acknowledge",
+    "silence",
+    "override",
+    "reload",
+    "admin",
+];
 
 pub(super) const PROXY: &str =
     "proxy: {from: [127.0.0.1], user_header: X-User, groups_header: X-Groups}";
@@ -63,8 +73,8 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET", "/api/v2/alerts/{fingerprint}/explain", "read"),
     ("POST", "/api/v2/escalations", "acknowledge"),
     ("GET", "/api/v2/heartbeats", "read"),
-    ("GET HEAD POST", "/api/v2/heartbeats/{name}", "post"),
-    ("GET HEAD POST", "/api/v2/heartbeats/{name}/{status}", "post"),
+    ("GET HEAD POST", "/api/v2/heartbeats/{name}", "beat"),
+    ("GET HEAD POST", "/api/v2/heartbeats/{name}/{status}", "beat"),
     ("GET", "/api/v2/history", "read"),
     ("GET", "/api/v2/history/files", "admin"),
     ("GET", "/api/v2/history/problems", "read"),
@@ -173,7 +183,8 @@ pub(super) fn every_route_needs_its_permission(name: &'static str) {
             };
             for held in PERMISSIONS.into_iter().chain(["nothing"]) {
                 let got = status(&program, &line, &user(held));
-                if held == needed || held == "admin" || needed == "basic" {
+                let is_included = held == "admin" || (held, needed) == ("post", "beat");
+                if held == needed || is_included || needed == "basic" {
                     assert!(![401, 403, 405].contains(&got) && got < 500, "{line} {held}: {got}");
                 } else {
                     assert_eq!(got, 403, "{line} with {held}");

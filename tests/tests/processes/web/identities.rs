@@ -137,7 +137,7 @@ pub(super) fn only_whole_names_match(name: &'static str) {
     };
     let (wiki, ops) = ("CN=admins,OU=Wiki", "CN=Grün,OU=Ops");
     assert_eq!(whoami("张伟", wiki), json!([[], [wiki], 2]));
-    assert_eq!(whoami("CN=Jörg,O=x", &format!("db,{ops}")), json!([[ops], ["db"], 9]));
+    assert_eq!(whoami("CN=Jörg,O=x", &format!("db,{ops}")), json!([[ops], ["db"], 10]));
     assert_eq!(status(&program, "GET /", ""), 401);
     let proxy = PROXY.replace('}', ", groups_separator: ';'}");
     rules[0] = &proxy;

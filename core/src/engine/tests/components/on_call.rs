@@ -5,6 +5,7 @@ use alloc::{boxed::Box, string::ToString as _, sync::Arc, vec, vec::Vec};
 use super::{CONFIG, at, log, post, silence};
 use crate::{
     access::Peer,
+    alert::AlertBatch,
     cli::Settings,
     config::join_extensions,
     engine::{
@@ -12,12 +13,12 @@ use crate::{
         context::Context,
         dispatcher::{self, Dispatcher},
         load_config,
-        on_call::{BeatSource, OnCall},
+        on_call::OnCall,
         state::State,
     },
     id::GroupId,
     label::Labels,
-    on_call::OnCallStore,
+    on_call::{JobReport, OnCallStore},
     request::Request,
     rng::Seed,
     silence::Draft,
@@ -76,7 +77,10 @@ fn the_heartbeat_monitor_raises_an_alert_one_timeout_after_the_last_beat() {
         (state("heartbeats: [{name: job, timeout: 1m}]"), OnCallStore::default());
     let mut on_call = OnCall::default();
     on_call.start(&state.lend(at(0)), &mut records);
-    let posts = on_call.on_beats(&state.lend(at(30)), &mut records, &[0], BeatSource::Request);
+    let report = JobReport::of_labels("job".into(), &Labels::empty());
+    let beat = state.config().extensions().heartbeats.judge(&report).expect("it is known");
+    let mut posts = AlertBatch::new();
+    on_call.on_report(&state.lend(at(30)), &mut records, &beat, &mut posts);
     assert!(posts.is_empty());
     assert_eq!(on_call.deadline(at(0)).map(|it| it.at), Some(at(90).instant));
     // Peers may know a later beat until the cluster has settled.
