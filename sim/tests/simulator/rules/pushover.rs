@@ -3,7 +3,7 @@
 
 use campana_sim::{Behaviour, phone_settings, schedule::Medium};
 
-use super::{Test, responds};
+use super::{HOUR, Test, responds};
 
 /// The names under which the simulator lists Pushover's messages, and its polls.
 const MESSAGES: &str = "pager";
@@ -81,4 +81,22 @@ fn a_server_error_is_retried_after_five_seconds() {
         let seconds = Vec::from_iter(seconds(&test, MESSAGES).into_iter().map(f64::floor));
         assert_eq!(seconds, [1.0, 7.0, 13.0, 19.0], "{status}");
     }
+}
+
+#[test]
+fn a_cluster_sends_a_storm_to_many_receivers_once() {
+    const PEOPLE: usize = 60;
+    let mut config = String::from("route:\n  receiver: p0\n  group_wait: 1s\n  routes:\n");
+    config
+        .extend((0..PEOPLE).map(|person| format!("  - {{receiver: p{person}, continue: true}}\n")));
+    config += "receivers:\n";
+    for person in 0..PEOPLE {
+        config += &format!("- name: p{person}\n{}", phone_settings(Medium::Push, &[person], false));
+    }
+    let mut test = Test::new(3, &config, &[]);
+    // The queue takes four times as long as a lease.
+    test.set(MESSAGES, responds(200, None, 2.0));
+    test.post_at(0.0, "A/a", 0.0, HOUR);
+    test.until(120.0);
+    assert_eq!(seconds(&test, MESSAGES).len(), PEOPLE);
 }

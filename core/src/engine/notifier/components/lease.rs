@@ -13,7 +13,7 @@
 //! * A holder that has to wait for anything but its receiver withdraws its lease.
 //!
 //! A lease only delays: by one peer timeout before the first attempt and one per member after that,
-//! counted from the holder's last success at the integration. The pause after the own claim comes
+//! counted from the holder's last success in the same queue. The pause after the own claim comes
 //! on top. Alertmanager ignores leases.
 
 #[cfg(test)]
@@ -97,19 +97,20 @@ pub(crate) struct Claim<'a> {
     pub(crate) was_behind: bool,
 }
 
-/// When this member, and when a peer that held the lease, last succeeded at an integration.
+/// When this member, and when a peer that held the lease, last succeeded in a [`SendQueue`].
 #[derive(Clone, Copy, Debug, Default)]
 struct Successes {
     own: Option<Instant>,
     peer: Option<Instant>,
 }
 
-/// One integration of a receiver: a [`Key`] without its group.
+/// The queue in which the deliveries of a [`Key`] wait for each other.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct ReceiverIntegration {
-    receiver: Arc<str>,
-    integration: Arc<str>,
-    index: u32,
+enum SendQueue {
+    /// That for the slots of one integration of a receiver.
+    Integration { receiver: Arc<str>, integration: Arc<str>, index: u32 },
+    /// That for the two places, which all Pushover integrations share.
+    Pushover,
 }
 
 /// The leases of this member and of its peers.
@@ -125,7 +126,7 @@ pub(crate) struct Leases {
     announcements: Timers<DeliveryId>,
     /// The deliveries that wait for a peer's lease.
     waiting: BTreeMap<Key, DeliveryId>,
-    successes: BTreeMap<ReceiverIntegration, Successes>,
+    successes: BTreeMap<SendQueue, Successes>,
 }
 
 impl Leases {
@@ -202,7 +203,7 @@ impl Leases {
         let terms = if own.failures == 0 { 1 } else { cluster.member_count() };
         let new_limit = now + term.saturating_mul(u32::try_from(terms).unwrap_or(u32::MAX));
         let mut limit = *own.yields_until.get_or_insert(new_limit);
-        // A peer that keeps succeeding at the integration is working through its queue, as in a
+        // A peer that keeps succeeding is working through the delivery's queue, as in a
         // storm. It may go on for one term after its last success.
         if let Some(succeeded_at) = peer_success {
             limit = limit.max(succeeded_at + term);
@@ -275,7 +276,7 @@ impl Leases {
             return core::mem::take(&mut own.is_announced);
         }
         if matches!(finished.end, End::Delivered(_)) && finished.attempts > 0 {
-            self.successes.entry(integration_of(key)).or_default().own = Some(now);
+            self.successes.entry(queue_of(key)).or_default().own = Some(now);
             // The claims of peers were for this notification, and must not delay the next one.
             self.received.remove(key);
         }
@@ -315,7 +316,7 @@ impl Leases {
         let is_over = |lease: &PeerLease| lease.replaces < notified_at;
         if self.received.get(key).is_some_and(|leases| leases.iter().any(is_over)) {
             self.received.remove(key);
-            self.successes.entry(integration_of(key)).or_default().peer = Some(now);
+            self.successes.entry(queue_of(key)).or_default().peer = Some(now);
         }
     }
 
@@ -395,7 +396,7 @@ impl Leases {
     }
 
     fn successes(&self, key: &Key) -> Successes {
-        self.successes.get(&integration_of(key)).copied().unwrap_or_default()
+        self.successes.get(&queue_of(key)).copied().unwrap_or_default()
     }
 
     fn own(&mut self, key: &Key) -> &mut OwnLease {
@@ -433,8 +434,11 @@ impl OwnLease {
     }
 }
 
-fn integration_of(key: &Key) -> ReceiverIntegration {
-    ReceiverIntegration {
+fn queue_of(key: &Key) -> SendQueue {
+    if &*key.integration == "pushover" {
+        return SendQueue::Pushover;
+    }
+    SendQueue::Integration {
         receiver: key.receiver.clone(),
         integration: key.integration.clone(),
         index: key.index,
