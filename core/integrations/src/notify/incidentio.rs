@@ -118,7 +118,10 @@ impl Service for IncidentioConfig {
         }
         if json.len() > BODY_MAX {
             render.warn("the first alert is too large; truncated its annotations and the metadata");
-            metadata.values_mut().for_each(|value| *value = shorten(value));
+            for value in metadata.values_mut() {
+                let cut = render.cut_with_answers(value, &|text| text.len() <= VALUE_BYTES_MAX);
+                *value = cut.unwrap_or_else(|| shorten(value));
+            }
             let mut first = render.data.alerts[0].clone();
             first.alert.annotations = shorten_all(&first.alert.annotations);
             let mut data = render.data;

@@ -219,7 +219,10 @@ impl Service for PagerdutyConfig {
         // The trailing line feed counts toward the limit.
         if event.len() >= EVENT_MAX {
             render.warn(format!("the event must be under {EVENT_MAX} bytes; omitted the details"));
-            event = write(&texts, context, &Object::new().text("error", TOO_LARGE).done());
+            let link = render.answers_in(&details).and_then(|answers| answers.link);
+            let mut rest = Object::new();
+            rest.text("error", TOO_LARGE).some_text("acknowledge", link.unwrap_or_default());
+            event = write(&texts, context, &rest.done());
         }
         let mut request = Request::post_json(self.events_url(), event).secret(texts.key);
         request.timeout = self.timeout.limit();

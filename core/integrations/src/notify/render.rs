@@ -238,11 +238,23 @@ impl<'a> Render<'a> {
         self.apply(field, text, &|_| (default.into(), sent_instead(default)))
     }
 
-    /// Applies the constraints of a field that is a map.
+    /// Applies the constraints of a field that is a map. A truncated value keeps its answers.
     pub(super) fn repair_map(&self, field: &str, map: &mut BTreeMap<String, String>) {
+        let with_answers = map.iter().filter(|(_, value)| self.answers_in(value).is_some());
+        let originals =
+            Vec::from_iter(with_answers.map(|(key, value)| (key.clone(), value.clone())));
         for constraint in self.constraints(field) {
             if constraint.repair_map(map) {
                 self.warn(constraint.warning(field, "", "truncated"));
+            }
+        }
+        for (key, original) in originals {
+            let Some(value) = map.get_mut(&key) else { continue };
+            let room = value.chars().count();
+            if let Some(cut) =
+                self.cut_with_answers(&original, &|text| text.chars().count() <= room)
+            {
+                *value = cut;
             }
         }
     }

@@ -34,6 +34,16 @@ impl Render<'_> {
         (code.is_some() || link.is_some()).then_some(Answers { code, link })
     }
 
+    /// Cuts a plain value so that it fits and keeps its answers; `None` if it has none, or if they
+    /// alone are too large.
+    pub(in crate::notify) fn cut_with_answers(
+        &self,
+        value: &str,
+        fits: &dyn Fn(&str) -> bool,
+    ) -> Option<String> {
+        self.answers_in(value)?.after_cut(value, "", &FieldFormat::aside(Markup::Plain), fits)
+    }
+
     /// Returns the start of all acknowledge links.
     pub(in crate::notify) fn acknowledge_prefix(&self) -> String {
         format!("{}{}", self.data.external_url, ShortLink::PATH)
@@ -91,7 +101,9 @@ impl Answers<'_> {
             _ => cut_to_fit(&text, suffix, fits),
         };
         let mut cut = within(suffix);
-        if !self.are_in(&cut) {
+        // A port or an ID can have the same digits, so any occurrence may be the code.
+        let code_count = |text: &str| self.code.map(|code| text.matches(code).count());
+        if !self.are_in(&cut) || code_count(&cut) < code_count(&text) {
             let code = self.code.map(|code| format!("Reply {code}"));
             let answers = Vec::from_iter(code.as_deref().into_iter().chain(self.link));
             cut = within(&format!("{suffix}{separator}{}", answers.join(" or ")));

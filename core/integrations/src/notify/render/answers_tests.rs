@@ -4,12 +4,16 @@ use alloc::{format, string::String, vec::Vec};
 
 use super::*;
 use crate::{
-    client::HttpConfig,
+    client::{HttpConfig, Secret, SessionInput},
     label::Labels,
     notify::{
-        Kind,
-        fixture::{job, make_alert, webhook},
+        Kind, Step,
+        fixture::{attempt, job, make_alert, webhook},
+        incidentio::IncidentioConfig,
+        opsgenie::OpsgenieConfig,
+        pagerduty::PagerdutyConfig,
     },
+    schema::Url,
 };
 
 const CHARS_MAX: usize = 300;
@@ -65,4 +69,53 @@ fn the_answers_follow_a_text_that_has_to_be_cut() {
 fn a_text_without_answers_is_cut_at_its_end() {
     let text = shortened("{{ .CommonAnnotations.trace }} End", Markup::Plain, 1);
     assert!(text.ends_with('…'), "{text}");
+}
+
+#[test]
+fn a_number_that_equals_the_code_does_not_replace_it() {
+    let template = "Port 4821 {{ .CommonLabels.query }} Code {{ .ReplyCode }}";
+    let text = shortened(template, Markup::Plain, 1);
+    assert!(text.ends_with("\nReply 4821"), "{text}");
+}
+
+#[test]
+fn details_that_exceed_a_total_limit_keep_the_link() {
+    const TEMPLATE: &str = "{{ .CommonAnnotations.trace }} {{ .AcknowledgeURL }}";
+    let (url, key) = (Url::new("http://service/"), Secret::new("key"));
+    let opsgenie = OpsgenieConfig {
+        api_url: url.clone(),
+        api_key: key.clone(),
+        details: [("trace".into(), TEMPLATE.into())].into(),
+        ..Default::default()
+    };
+    let pagerduty = PagerdutyConfig {
+        url: url.clone(),
+        routing_key: key,
+        details: [("trace".into(), Any::Text(TEMPLATE.into()))].into(),
+        ..Default::default()
+    };
+    let incidentio = IncidentioConfig {
+        url: Some(url),
+        metadata: [("trace".into(), TEMPLATE.into())].into(),
+        ..Default::default()
+    };
+    let kinds = [
+        (Kind::Opsgenie(opsgenie.into()), "/details/trace", 8000),
+        (Kind::Pagerduty(pagerduty.into()), "/payload/custom_details/acknowledge", 100),
+        (Kind::Incidentio(incidentio.into()), "/metadata/trace", 4096),
+    ];
+    let lacking = kinds.into_iter().filter_map(|(kind, field, chars_max)| {
+        let annotations = Labels::from_pairs([("trace", "x".repeat(600_000))]);
+        let labels = Labels::from_pairs([("alertname", "Down")]);
+        let alert = make_alert(labels, annotations, "2024-01-01", "", "");
+        let job = job([alert].into(), kind, HttpConfig::default());
+        let Step::Send(exchange) = attempt().step(&job, SessionInput::Start) else {
+            panic!("the request with {field} is sent")
+        };
+        let body: Json = serde_json::from_slice(&exchange.body).expect("JSON");
+        let text = body.pointer(field).and_then(Json::as_str).unwrap_or_default();
+        assert!(text.chars().count() <= chars_max, "{field}");
+        (!text.contains(LINK)).then_some(field)
+    });
+    assert_eq!(Vec::from_iter(lacking), [""; 0]);
 }
