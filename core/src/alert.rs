@@ -8,7 +8,7 @@ mod store;
 
 pub use campana_labels::alert::Alert;
 
-pub(crate) use self::store::{AlertTimes, AtStop, Restored, fingerprints};
+pub(crate) use self::store::{AlertTimes, AtStop, Restored, Watch, fingerprints};
 pub use self::{
     batch::{AlertBatch, Posted, PostedRef},
     store::{Change, Entry, Mark, Rejected, RouteLists, Store, Upserted, times},

@@ -232,6 +232,10 @@ impl Engine {
         {
             self.on_wake_up(now, last_input_at, wake_up);
         }
+        // Nothing may find a single post expired before its check.
+        if !self.state.single_posts().is_empty() && self.phase() != Phase::Stopping {
+            self.check_single_posts(now);
+        }
         if let Some(input) = self.reloader.postpone(input) {
             self.take(now, input);
         }
@@ -289,6 +293,7 @@ impl Engine {
             self.on_call.deadline(self.now),
             self.dispatcher.deadline(self.now),
             self.state.downtime().deadline(self.now),
+            self.state.post_deadline(self.now),
             self.storage.next_round(),
             even_when_stopping,
         ])
@@ -469,8 +474,14 @@ impl Engine {
         if wake_up == WakeUp::AfterPause {
             // Senders could not renew their alerts while the process was paused.
             let has_changed = self.resume_alerts(now, last_input_at, last_input_at);
-            self.report(now, &Observation::Extended { has_changed });
-        } else if self.state.take_expired(now.wall) {
+            return self.report(now, &Observation::Extended { has_changed });
+        }
+        if self.replication.cluster().is_some_and(|cluster| cluster.member_count() > 1)
+            && let Some(lapsing) = self.state.lapsing(now.wall)
+        {
+            self.begin_task(now, Task::AskPeers { lapsing, next: 0 });
+        }
+        if self.state.take_expired(now.wall) {
             // Without this record, a restart would extend the expired alert as one that was still
             // firing when the process stopped.
             self.note_running(now);
@@ -702,6 +713,7 @@ impl Engine {
                 TimerStage::Rounds => {
                     self.maintain(now);
                     self.check_heartbeats(now);
+                    self.follow_resolved(now);
                 }
                 TimerStage::Flushes | TimerStage::Escalations if are_deliveries_due => {
                     self.scheduler.set_backlog(true);
@@ -1076,6 +1088,12 @@ impl Engine {
     fn run_batch(&mut self, now: Now, task: Task) -> Option<Task> {
         let batch = self.scheduler.batch_size();
         match task {
+            Task::AskPeers { lapsing, next } => {
+                let indexes = batch.next(next, self.state.alerts().end());
+                let next = indexes.end;
+                self.ask_peers(now, &self.state.find_lapses(now.wall, lapsing, indexes));
+                (next < self.state.alerts().end()).then_some(Task::AskPeers { lapsing, next })
+            }
             Task::Merge { records, source, work } => {
                 match self.merge_some(now, *records, source, batch.expensive_items()) {
                     Some(rest) => Some(Task::Merge { records: Box::new(rest), source, work }),

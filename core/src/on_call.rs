@@ -19,6 +19,7 @@ pub(crate) mod rotation;
 mod schedule;
 pub(crate) mod settings;
 mod shift_changes;
+mod shortened;
 mod steps;
 pub(crate) mod store;
 #[cfg(test)]

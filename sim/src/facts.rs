@@ -9,6 +9,7 @@ mod duty;
 mod firing;
 mod heartbeat;
 mod muted;
+mod single_post;
 
 use std::collections::BTreeMap;
 
@@ -85,6 +86,9 @@ impl<'a> Facts<'a> {
         }
         facts.shifts = duty::shifts(&facts);
         let mut firing = firing::of_all(&facts.cluster);
+        for (alert, firings) in firing.iter_mut().enumerate() {
+            single_post::hold(&facts.cluster, alert, firings);
+        }
         if let Some(alert) = schedule.alerts.iter().position(|it| it.group == Alert::HEARTBEAT) {
             firing[alert] = heartbeat::missing(&facts.cluster);
         }

@@ -53,6 +53,9 @@ pub const FALLBACK_INTERVAL: f64 = 60.0;
 /// How long a member that has just started waits for a beat at most.
 pub const HEARTBEAT_GRACE_MAX: f64 = 180.0;
 
+/// Posts without an end count as one if they are within this time.
+pub const SAME_POST_WITHIN: f64 = 10.0;
+
 /// How long a routine resend stays unwritten.
 pub const RESEND_WRITE_DELAY: f64 = 60.0;
 
@@ -64,6 +67,9 @@ pub const DISK_RETRY_INTERVAL: f64 = 10.0;
 
 /// Rule 6: how long after a start senders have to post their alerts again.
 pub const RESEND_DELAY: f64 = 60.0;
+
+/// Rule 6: how long a peer's word that it keeps an alert outlasts the alert's end there.
+pub const ANSWER_WAIT: f64 = 2.0;
 
 /// Rule 4: the flush deadline of a fallback receiver, which has the default `group_interval`.
 pub const FALLBACK_TIMEOUT: f64 = 300.0;

@@ -11,7 +11,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Alert, Change, Entry, PostedRef};
+use super::{Alert, Change, Entry, PostedRef, Watch};
 use crate::{
     id::AlertId,
     label::Labels,
@@ -56,6 +56,8 @@ pub(crate) struct Update {
     pub(crate) is_resend: bool,
     /// Whether the generator URL names another sender of the same rule. `change` ignores that.
     pub(crate) has_new_sender: bool,
+    /// Whether the alert had expired only here, so that it continues its firing.
+    pub(crate) was_kept_by_peer: bool,
     /// The annotations that the post replaced. For `change`, that counts like a later end.
     pub(crate) old_annotations: Option<Labels>,
 }
@@ -68,6 +70,7 @@ pub(crate) struct LastPost {
     pub(crate) ends_at: Timestamp,
     /// Whether the process has been stopped or paused since.
     pub(crate) is_restored: bool,
+    pub(crate) watch: Watch,
 }
 
 /// The end of a firing.
@@ -151,6 +154,7 @@ impl LastPost {
             starts_at,
             ends_at: entry.alert.ends_at.at,
             is_restored: entry.restored.is_unconfirmed,
+            watch: entry.watch,
         }
     }
 

@@ -40,8 +40,22 @@ pub struct Entry {
     pub is_unheard: bool,
     /// The state of an alert that has not been posted since a restart or a process pause.
     pub(crate) restored: Restored,
+    pub(crate) watch: Watch,
     pub(crate) silence_memo: SilenceMemo,
     next_same: Option<AlertId>,
+}
+
+/// Why the engine follows the posts of an alert, beyond storing their times.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Watch {
+    #[default]
+    None,
+    /// It was posted once and without an end, and keeps firing so that it can escalate.
+    SinglePost,
+    /// Its last posts had ends that were old on arrival.
+    OldEnds,
+    /// As `OldEnds`, and it joins no group until one of those ends repeats.
+    AwaitsRepeat,
 }
 
 /// The state of an alert whose updates may have been missed while the process did not run. The next
@@ -88,8 +102,15 @@ impl Entry {
 
     /// Returns whether the alert fires only so that no false resolution is sent.
     pub(crate) fn is_stale(&self, now: Timestamp) -> bool {
-        self.restored.has_expired
-            || self.restored.stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0)
+        let is_past_own_end = self.restored.has_expired
+            || self.restored.stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0);
+        is_past_own_end && self.watch != Watch::SinglePost
+    }
+
+    /// Returns the end of the alert without the extension after a downtime.
+    pub(crate) fn valid_until(&self) -> Timestamp {
+        let own_end = self.restored.stale_at.map(|at| Timestamp::from_parts(at.get().into(), 0));
+        own_end.unwrap_or(self.alert.ends_at.at)
     }
 
     /// Returns whether the alert can inhibit others. A stale one does until the warm-up ends,
@@ -253,6 +274,7 @@ impl Store {
             ends_at: ends_at.at,
             is_resend: false,
             has_new_sender: false,
+            was_kept_by_peer: false,
             old_annotations: None,
         })
     }
@@ -413,6 +435,7 @@ impl Store {
             groups: 0,
             is_unheard: false,
             restored: Restored::default(),
+            watch: Watch::None,
             silence_memo: SilenceMemo::default(),
             next_same,
             alert,
@@ -487,6 +510,7 @@ impl Store {
             ends_at: ends_at.at,
             is_resend,
             has_new_sender,
+            was_kept_by_peer: false,
             old_annotations,
         })
     }

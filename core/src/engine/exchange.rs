@@ -9,7 +9,10 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::notifier::{LEASES, LeaseMessage};
+use super::{
+    notifier::{LEASES, LeaseMessage},
+    state::lapses::{LAPSES, LapseMessage},
+};
 use crate::{
     cluster::{Record, RecordInfo, StateChunk, StateRequest},
     hash::{xxh64, xxh64_seeded},
@@ -32,6 +35,7 @@ pub struct Records {
     pub(super) nflog: VecDeque<(nflog::Key, nflog::Entry)>,
     pub(super) silences: VecDeque<silence::Silence>,
     pub(super) leases: Vec<LeaseMessage>,
+    pub(super) lapses: Vec<LapseMessage>,
     /// The error of the first invalid record.
     pub(super) error: Option<String>,
 }
@@ -182,6 +186,10 @@ impl Records {
             }
             LEASES => match LeaseMessage::decode_all(data) {
                 Ok(leases) => records.leases = leases,
+                Err(error) => records.note_error(error.to_string()),
+            },
+            LAPSES => match LapseMessage::decode_all(data) {
+                Ok(lapses) => records.lapses = lapses,
                 Err(error) => records.note_error(error.to_string()),
             },
             _ => {}

@@ -22,14 +22,18 @@ use super::{
     notification_log::{self, Merged, is_outside},
     notifier::{self, Report},
     observation::Observation,
-    on_call::{self, Selection, acknowledge, escalate, evidence},
+    on_call::{self, Selection, acknowledge, escalate, evidence, false_alarms, hold},
     parts::Parts,
     phase::{Phase, Scope},
     pipeline::Flush,
     recorder::Recorder,
     replication::Notice,
     scheduler::Task,
-    state::NewStart,
+    state::{
+        NewStart,
+        lapses::{Lapse, LapseMessage},
+        single_posts::{Check, Stage},
+    },
     submission::{NO_FLUSH, Submission},
 };
 use crate::{
@@ -114,6 +118,7 @@ impl Engine {
         let known = self.state.find_posted(batch);
         let mut repeated_resolutions = Vec::new();
         let mut refired = Vec::new();
+        let has_peers = self.replication.has_peers();
         for (posted, &known) in batch.iter().zip(&known) {
             let ends_at = posted.ends_at.filter(|end| !end.at.is_zero());
             if ends_at.is_none_or(|end| end.at > now.wall) {
@@ -128,8 +133,7 @@ impl Engine {
                     continue;
                 }
             };
-            let fires = times.ends_at.at > now.wall;
-            let update = match self.state.upsert(now.wall, known, &posted, times) {
+            let update = match self.state.upsert(now, known, &posted, times, has_peers) {
                 Ok(update) => update,
                 Err(Rejected::NameLimit { max }) => {
                     self.reject(now, &posted, max);
@@ -137,6 +141,7 @@ impl Engine {
                 }
             };
             let Update { id, transition, change, before, .. } = update;
+            let fires = update.ends_at > now.wall;
             let start = firing::posted_start(&posted).map(|start| start.at);
             self.storage.note_post(now, &update);
             awaits_journal |= transition == Transition::New || self.storage.holds_up(id);
@@ -179,7 +184,8 @@ impl Engine {
                 }
             }
             if matches!(transition, Transition::Refired(_))
-                && (self.replication.has_peers() || !self.state.config().limits.is_empty())
+                && !update.was_kept_by_peer
+                && (has_peers || !self.state.config().limits.is_empty())
             {
                 refired.push(RefiredAlert { id, start });
             }
@@ -354,6 +360,80 @@ impl Engine {
     }
 }
 
+// Alerts that outlast their ends: single posts, old ends, and lapses.
+impl Engine {
+    /// Runs a batch of the checks of single posts that are due, and all after a start or a pause.
+    pub(super) fn check_single_posts(&mut self, now: Now) {
+        let resumed_at = self.state.downtime().resumed_at();
+        let mut budget = self.scheduler.batch_size().timers();
+        while let Some((at, id)) = self.state.single_posts().next()
+            && at <= now.wall
+            && (budget > 0 || at == resumed_at)
+        {
+            budget = budget.saturating_sub(1);
+            self.check_single_post(now, id);
+        }
+    }
+
+    /// Checks the held alerts of a group, so that an acknowledgement or a mute releases them.
+    #[inline]
+    fn check_held_members(&mut self, now: Now, id: GroupId) {
+        let posts = self.state.single_posts();
+        if posts.is_empty() {
+            return;
+        }
+        let Some(group) = self.state.groups().get(id) else { return };
+        let is_held =
+            |id: &AlertId| posts.get(*id).is_some_and(|post| post.check.stage == Stage::Held);
+        for member in Vec::from_iter(group.members.iter().copied().filter(is_held)) {
+            self.check_single_post(now, member);
+        }
+    }
+
+    fn check_single_post(&mut self, now: Now, id: AlertId) {
+        let post = self.state.single_posts().get(id).expect("the caller has found it");
+        let next = if self.phase() == Phase::Regrouping {
+            // The routes of the alert may be those of another configuration.
+            Some(Check { at: now.wall + hold::READINESS_RECHECK, ..post.check })
+        } else {
+            hold::next_check(&mut self.parts(now).cx, id, &post)
+        };
+        let has_moved = match next {
+            // A check before its time does not put it off, which would move the end at each flush.
+            Some(check) if now.wall < post.check.at => self.state.hold_post(
+                now.wall,
+                id,
+                Check { at: check.at.min(post.check.at), ..check },
+            ),
+            Some(check) => self.state.hold_post(now.wall, id, check),
+            None => self.state.release_post(now.wall, id),
+        };
+        if has_moved {
+            self.storage.note_alert(now.instant, id, Change::Life);
+            self.note_running(now);
+        }
+    }
+
+    /// Handles a batch of the timers of resolved alerts that may still fire at a peer.
+    pub(super) fn follow_resolved(&mut self, now: Now) {
+        let count = self.scheduler.batch_size().timers();
+        for _ in 0..count {
+            let Some(id) = self.state.pop_repeat_wait(now.instant) else { break };
+            self.complete(now, id);
+        }
+        let lapses = self.state.take_lapse_renewals(now.wall, count);
+        self.ask_peers(now, &lapses);
+    }
+
+    /// Asks the peers whether they keep alerts that expire here.
+    pub(super) fn ask_peers(&mut self, now: Now, lapses: &[Lapse]) {
+        let Some(cluster) = self.replication.cluster() else { return };
+        for query in LapseMessage::queries(now.wall, cluster.name(), lapses) {
+            self.replication.broadcast_lapses(now.instant, &query);
+        }
+    }
+}
+
 // Flushes and deliveries.
 impl Engine {
     #[inline]
@@ -405,6 +485,7 @@ impl Engine {
     }
 
     fn flush(&mut self, now: Now, id: GroupId, tick: Instant) {
+        self.check_held_members(now, id);
         let config = self.state.config().clone();
         let Parts { mut cx, dispatcher, on_call, notifier, .. } = self.parts(now);
         // Handling a tick late does not change its nominal time.
@@ -926,6 +1007,8 @@ impl Engine {
         for _ in 0..FLUSHES_PER_CALL_MAX {
             let Parts { mut cx, on_call, .. } = self.parts(now);
             let Some(id) = on_call.pop_due(&mut cx.state) else { break };
+            self.check_held_members(now, id);
+            let Parts { mut cx, on_call, .. } = self.parts(now);
             // The group's own flush is due and will send the steps. If they were submitted here,
             // that flush would find them in flight, and the group would flush once more.
             if cx.state.groups.is_due(now.instant, id) {
@@ -1019,6 +1102,22 @@ impl Engine {
         let records = &mut self.records;
         if let Some(posts) = self.on_call.check_heartbeats(&state, records, is_synced, count) {
             self.publish_heartbeats(now, &posts);
+            for hash in self.on_call.take_false_alarms(now.instant) {
+                let Parts { mut cx, notifier, .. } = self.parts(now);
+                notifier.withdraw_false_alarm(&mut cx, hash);
+            }
+        }
+    }
+
+    /// Withdraws the pages of a heartbeat if a peer's record shows that it was not missing.
+    fn check_false_alarm(&mut self, now: Now, id: &record::Id, theirs: &Record) {
+        let Parts { mut cx, on_call, notifier, .. } = self.parts(now);
+        let Some(entry) = false_alarms::refuted(&cx, id, theirs) else { return };
+        let hash = entry.nflog_hash;
+        if entry.alert.is_resolved(now.wall) {
+            notifier.withdraw_false_alarm(&mut cx, hash);
+        } else {
+            on_call.add_false_alarm(hash);
         }
     }
 
@@ -1060,10 +1159,15 @@ impl Engine {
     }
 
     fn set_silence(&mut self, now: Now, draft: Draft) -> Result<Id, SetError> {
+        let named = draft.id.as_deref().and_then(|id| self.stored_silence(id));
         let set = self.state.set_silence(now.wall, draft)?;
+        self.note_shortening(named.as_deref(), true);
         let change = match &set.change {
             silence::Change::Created => SilenceChange::Create,
             silence::Change::Replaced { old } => {
+                if self.replication.has_peers() {
+                    self.state.confirm_silence_end(now.wall, old);
+                }
                 self.publish_silence(now, old, SilenceChange::Expire);
                 SilenceChange::Create
             }
@@ -1074,7 +1178,9 @@ impl Engine {
     }
 
     pub(super) fn expire_silence(&mut self, now: Now, id: &Id) -> Handled {
+        let named = self.stored_silence(&id.0);
         let result = self.state.expire_silence(now.wall, id);
+        self.note_shortening(named.as_deref(), true);
         if result == Ok(true) {
             self.publish_silence(now, id, SilenceChange::Expire);
         } else if self.replication.has_peers() && self.state.confirm_silence_end(now.wall, id) {
@@ -1083,6 +1189,39 @@ impl Engine {
         }
         let result = result.map(|_| Response::SilenceExpired).or(Err(RequestError::NotFound));
         Handled::Journaled(result, "the silence was expired")
+    }
+
+    fn stored_silence(&self, id: &str) -> Option<Arc<Silence>> {
+        self.state.silences().table().get(id).cloned()
+    }
+
+    /// Keeps the ID of a silence if a peer's disk could bring its `old` version back.
+    fn note_shortening(&mut self, old: Option<&Silence>, is_shared: bool) {
+        if let Some(old) = old.filter(|_| self.replication.is_enabled())
+            && let Some(new) = self.stored_silence(&old.id.0)
+        {
+            self.records.note_silence((old, &new), self.settings.data_retention, is_shared);
+        }
+    }
+
+    /// Removes the restored silences that were shortened while this member was down.
+    pub(super) fn remove_shortened_silences(&mut self, now: Now) {
+        if self.records.shortened_silences() > 0 {
+            for silence in self.state.silences().table().iter() {
+                self.remove_if_shortened(now, silence);
+            }
+        }
+    }
+
+    /// Removes a silence whose later version the peers have deleted already, and so cannot send.
+    fn remove_if_shortened(&mut self, now: Now, silence: &Silence) {
+        let Some(later) = self.records.shortening_after(silence) else { return };
+        let ended = Silence { ends_at: later.ends_at, ..silence.clone() };
+        if self.state.silences().expires_at(&ended) < now.wall {
+            self.state.remove_silence(now.wall, ended.clone());
+            let ended = Box::new(silence::Ended::new(Vec::from([Arc::new(ended)])));
+            self.begin_task(now, Task::Unmute { ended, next: 0 });
+        }
     }
 
     /// Journals, gossips and reports a silence that was changed on this member.
@@ -1191,7 +1330,10 @@ impl Engine {
                     records: self.records.snapshot(),
                 })));
             }
-            Notice::MemberLeft => self.notifier.reconsider(now.instant),
+            Notice::MemberLeft => {
+                self.state.doubt_lapses(now.wall);
+                self.notifier.reconsider(now.instant);
+            }
             // Alerts that peers notified in the meantime may already have resolved here.
             Notice::Settled => {
                 self.begin_task(now, Task::RejoinResolved { next: 0, ends_cluster_wait: true })
@@ -1303,25 +1445,42 @@ impl Engine {
         if is_known && source != Source::Stream {
             return false;
         }
+        if !is_known && source == Source::FullState {
+            self.check_false_alarm(now, id, &record);
+        }
         let is_stored =
             is_known || self.on_call.merge(&self.state.lend(now), &mut self.records, id, record);
         self.record_beat_gaps(now);
         if is_stored {
             self.replication.relay_entry(now.instant, key, source, || entry.clone());
         }
+        if let record::Id::ShortenedSilence(id) = id
+            && let Some(silence) = self.stored_silence(id)
+        {
+            self.remove_if_shortened(now, &silence);
+        }
         is_stored
     }
 
     fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) -> bool {
-        let id = silence.id.clone();
+        if self.records.shortening_after(&silence).is_some() {
+            return false;
+        }
+        let (id, updated_at) = (silence.id.clone(), silence.updated_at);
         let is_ignored = silence.is_for_some_receivers();
         let has_ended = |engine: &Self| {
             let silences = engine.state.silences().table();
             silences.get(&id.0).is_some_and(|stored| stored.ends_at <= now.wall)
         };
         let had_ended = has_ended(self);
+        let old = self.stored_silence(&id.0);
         let is_new = self.state.merge_peer_silence(now.wall, silence);
         if is_new {
+            // The writer may be Alertmanager or an earlier version, which record nothing.
+            self.note_shortening(old.as_deref(), false);
+            for successor in self.state.start_successors(now.wall, updated_at) {
+                self.report(now, &Observation::SilenceMerged(&successor));
+            }
             if let Some(silence) = self.state.silences().table().get(&id.0) {
                 self.dispatcher.track_peer_silence(now.instant, silence);
             }
@@ -1338,10 +1497,16 @@ impl Engine {
         is_new
     }
 
-    /// Handles the leases and the decoding error, which follow the individually merged records.
+    /// Handles the messages and the decoding error, which follow the individually merged records.
     fn end_records(&mut self, now: Now, records: Records) {
         for lease in records.leases {
             self.notifier.on_peer_lease(now, lease, &self.nflog);
+        }
+        for message in records.lapses {
+            let Some(cluster) = self.replication.cluster() else { break };
+            if let Some(answer) = self.state.on_lapse_message(now.wall, cluster.name(), message) {
+                self.replication.broadcast_lapses(now.instant, &answer);
+            }
         }
         if let Some(err) = records.error {
             self.with_cluster(now, |cluster, _| cluster.refuse_records(err));

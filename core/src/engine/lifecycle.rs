@@ -147,6 +147,7 @@ impl Engine {
         let logged_at =
             saved.nflog.iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
         self.records = OnCallStore::extract(&mut saved.nflog, self.settings.data_retention);
+        self.remove_shortened_silences(now);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         let logged_at =
             self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);

@@ -6,7 +6,9 @@ pub(super) mod counts;
 pub(super) mod escalate;
 mod escalator;
 pub(super) mod evidence;
+pub(super) mod false_alarms;
 mod heartbeats;
+pub(super) mod hold;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
@@ -41,6 +43,8 @@ use crate::{
 pub(super) struct OnCall {
     escalator: Escalator,
     heartbeats: HeartbeatMonitor,
+    /// The alerts of heartbeats whose pages are to be withdrawn once they have resolved.
+    false_alarms: Vec<u64>,
     /// When acknowledgements run out, with their IDs.
     expiries: BTreeSet<(Timestamp, Arc<str>)>,
     /// The alerts that were just acknowledged, whose pages are to be withdrawn.
@@ -262,7 +266,8 @@ impl OnCall {
             // A time interval that mutes the whole flush keeps the closing alerts in their group,
             // but their firings have ended all the same.
             let kept: &[AlertId] = if flush.alerts.is_empty() { &flush.closing } else { &[] };
-            for id in resolved.iter().map(|(id, _)| id).chain(kept) {
+            let ended = resolved.iter().map(|(id, _)| id).chain(kept);
+            for id in ended.filter(|id| !state.is_kept_by_peer(**id)) {
                 evidence::on_resolved(cx.records, state.now.wall, state.alert(*id), state.downtime);
             }
         }
@@ -335,7 +340,7 @@ impl OnCall {
     ) -> AlertBatch {
         let heartbeats = &state.config.extensions().heartbeats;
         let mut posts = AlertBatch::new();
-        for index in HeartbeatMonitor::beats_in(heartbeats, batch, state.now) {
+        for index in HeartbeatMonitor::beats_in(heartbeats, batch, state) {
             self.heartbeats.on_beat(state, records, index, &BeatSource::Alert, &mut posts);
         }
         posts
@@ -365,6 +370,17 @@ impl OnCall {
         let is_due =
             self.heartbeats.deadline().is_some_and(|deadline| deadline.at <= state.now.instant);
         is_due.then(|| self.heartbeats.due(state, records, is_settled, count))
+    }
+
+    /// Notes the alert of a heartbeat that a peer's beat is about to resolve, as a false alarm.
+    pub(super) fn add_false_alarm(&mut self, hash: u64) {
+        self.false_alarms.push(hash);
+    }
+
+    /// Takes the false alarms, unless timers of heartbeats have yet to resolve them.
+    pub(super) fn take_false_alarms(&mut self, now: Instant) -> Vec<u64> {
+        let is_due = self.heartbeats.deadline().is_some_and(|deadline| deadline.at <= now);
+        if is_due { Vec::new() } else { core::mem::take(&mut self.false_alarms) }
     }
 
     pub(super) fn heartbeat_statuses(&self) -> Arc<Vec<HeartbeatStatus>> {

@@ -8,10 +8,12 @@ use super::{
     effects::Effects,
     exchange::{encode_entry, encode_silence},
     notifier::{LEASES, LeaseMessage},
+    state::lapses::{LAPSES, LapseMessage},
 };
 use crate::{
     cluster::{self, Cluster, Effect, Source, StateRequest},
     event::Event,
+    hash::xxh64,
     metrics::Metrics,
     nflog,
     on_call::record,
@@ -136,6 +138,12 @@ impl Replication {
         let Some(cluster) = &mut self.cluster else { return };
         let bytes = postcard::to_allocvec(lease).expect("plain data encodes");
         cluster.broadcast(now, LEASES, record_name(&lease.key).as_bytes(), bytes);
+    }
+
+    pub(super) fn broadcast_lapses(&mut self, now: Instant, message: &LapseMessage) {
+        let Some(cluster) = &mut self.cluster else { return };
+        let bytes = message.encode();
+        cluster.broadcast_once(now, LAPSES, &xxh64(&bytes).to_le_bytes(), bytes);
     }
 
     /// Relays a log entry that was new to this node.

@@ -3,9 +3,13 @@
 pub(crate) mod downtime;
 mod expiries;
 mod grouping;
+pub(super) mod lapses;
+mod old_ends;
+mod posts;
 mod replay;
 mod restored;
 mod runs;
+pub(super) mod single_posts;
 mod timers;
 
 use alloc::{string::ToString as _, sync::Arc, vec::Vec};
@@ -15,15 +19,13 @@ pub(super) use self::{
     downtime::{Downtime, NewStart, WakeUp},
     restored::{Hold, RestoredAlerts},
 };
+use self::{lapses::Lapses, old_ends::OldEnds, single_posts::SinglePosts};
 use super::{
     boot::label_mode,
     pipeline::{self, Flush, Sources},
 };
 use crate::{
-    alert::{
-        AlertBatch, AlertTimes, AtStop, Entry, Mark, PostedRef, Rejected, RouteLists, Store,
-        firing::{self, Transition, Update},
-    },
+    alert::{AlertBatch, AtStop, Entry, Mark, RouteLists, Store, Watch},
     cli::Settings,
     config::Config,
     group::{Group, Groups},
@@ -50,6 +52,9 @@ pub(super) struct State {
     silence_ids: Rng,
     inhibitor: Inhibitor,
     downtime: Downtime,
+    single_posts: SinglePosts,
+    old_ends: OldEnds,
+    lapses: Lapses,
     scratch: Scratch,
 }
 
@@ -76,6 +81,9 @@ impl State {
             silence_ids: Rng::new(seed, Stream::Silence),
             inhibitor: Inhibitor::new(config.inhibit_rules.clone()),
             downtime: Downtime::new(now, settings.dispatch_warm_up),
+            single_posts: SinglePosts::default(),
+            old_ends: OldEnds::default(),
+            lapses: Lapses::default(),
             scratch: Scratch::default(),
             config,
         }
@@ -131,6 +139,7 @@ impl State {
             silences: &self.silences,
             inhibitor: &self.inhibitor,
             downtime: &self.downtime,
+            lapses: &self.lapses,
             scratch: &mut self.scratch.muting,
         }
     }
@@ -146,31 +155,6 @@ impl State {
         self.scratch.known = known;
     }
 
-    /// Stores a posted alert, or merges it with the `known` one.
-    #[inline]
-    pub(super) fn upsert(
-        &mut self,
-        now: Timestamp,
-        known: Option<AlertId>,
-        posted: &PostedRef<'_>,
-        times: AlertTimes,
-    ) -> Result<Update, Rejected> {
-        self.downtime.track_expiry(now, times.ends_at.at);
-        let update = self.alerts.post(known, posted, times, now)?;
-        self.downtime.count_expiry(now, &update);
-        match (update.transition, firing::posted_start(posted)) {
-            (Transition::Renewed, Some(start)) => {
-                self.downtime.on_renewed(now, &update, posted.fingerprint, start);
-            }
-            (Transition::Resolved(_), _) => {
-                let hash = self.alerts.get(update.id).expect("it was just posted").nflog_hash;
-                self.downtime.on_resolved(now, hash, update.before);
-            }
-            _ => {}
-        }
-        Ok(update)
-    }
-
     /// Removes the resolved alerts at these indexes that are in no group and not otherwise used.
     pub(super) fn sweep_alerts(
         &mut self,
@@ -178,8 +162,15 @@ impl State {
         indexes: Range<u32>,
         is_used: impl Fn(&Entry) -> bool,
     ) {
+        let is_used = |entry: &Entry| {
+            matches!(entry.watch, Watch::SinglePost | Watch::AwaitsRepeat) || is_used(entry)
+        };
         self.alerts.sweep_unused(now, indexes, is_used, |id, entry| {
             self.inhibitor.on_removed(id, &entry.alert.labels);
+            if entry.watch == Watch::OldEnds {
+                self.old_ends.remove(id);
+            }
+            self.lapses.remove(id);
         });
     }
 
@@ -208,6 +199,14 @@ impl State {
 
     pub(super) fn confirm_silence_end(&mut self, now: Timestamp, id: &silence::Id) -> bool {
         self.silences.confirm_end(now, &id.0)
+    }
+
+    pub(super) fn start_successors(&mut self, now: Timestamp, of: Timestamp) -> Vec<silence::Id> {
+        self.silences.start_successors(now, of)
+    }
+
+    pub(super) fn remove_silence(&mut self, now: Timestamp, ended: Silence) {
+        self.silences.remove(now, ended);
     }
 
     pub(super) fn merge_peer_silence(&mut self, now: Timestamp, silence: Silence) -> bool {
@@ -244,6 +243,7 @@ pub(super) struct StateRef<'a> {
     pub(super) silences: &'a Silences,
     pub(super) inhibitor: &'a Inhibitor,
     pub(super) downtime: &'a Downtime,
+    lapses: &'a Lapses,
     pub(super) scratch: &'a mut pipeline::Scratch,
 }
 

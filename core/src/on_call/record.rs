@@ -22,6 +22,7 @@ use super::{
     job_result::Failure,
     manual::Move,
     message::{Message, MessageId},
+    shortened::Shortening,
 };
 use crate::{
     alert::firing::{Cause, End, Status},
@@ -45,6 +46,7 @@ const MANUAL_ESCALATION: &str = "campana/manual-escalation";
 const MESSAGE: &str = "campana/message";
 const NOTICE: &str = "campana/notice";
 const OVERRIDE: &str = "campana/override";
+const SHORTENED_SILENCE: &str = "campana/shortened-silence";
 
 const FORMAT: i64 = 1;
 
@@ -80,6 +82,7 @@ pub(crate) enum Id {
     Notice(u64, Arc<str>),
     Override(Arc<str>),
     ManualEscalation(Arc<str>),
+    ShortenedSilence(Arc<str>),
 }
 
 /// The content of a record.
@@ -99,6 +102,7 @@ pub(crate) enum Content {
     Override(Arc<Override>),
     /// `None` after a success.
     Sender(Option<Arc<SenderFailure>>),
+    ShortenedSilence(Shortening),
     /// The record is damaged or in another format, and is only passed on.
     Unknown,
 }
@@ -134,6 +138,7 @@ impl Id {
             MESSAGE => Self::Message(MessageId(hash()?)),
             NOTICE => Self::Notice(hash()?, name()),
             OVERRIDE => Self::Override(name()),
+            SHORTENED_SILENCE => Self::ShortenedSilence(name()),
             _ => return None,
         })
     }
@@ -150,6 +155,7 @@ impl Id {
             Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
             Self::Override(id) => (OVERRIDE, id, None),
             Self::Sender(name, hash) => (HEARTBEAT_SENDER, name, Some(*hash)),
+            Self::ShortenedSilence(id) => (SHORTENED_SILENCE, id, None),
         };
         static NO_HASH: OnceBox<Arc<str>> = OnceBox::new();
         let no_hash = || NO_HASH.get_or_init(|| Box::new("-".into())).clone();
@@ -252,6 +258,10 @@ impl Fields {
             }),
             Id::Handoff(_) => Content::Handoff(self.text("person")?.into(), self.time("since")?),
             Id::Notice(..) => Content::Notice,
+            Id::ShortenedSilence(_) => Content::ShortenedSilence(Shortening {
+                updated_at: self.time("updated")?,
+                ends_at: self.time("end")?,
+            }),
             Id::Override(id) => Content::Override(Arc::new(Override {
                 id: id.clone(),
                 schedule: self.text("schedule")?.into(),
@@ -362,6 +372,10 @@ impl Fields {
                 self.put_time("end", it.ends_at);
                 self.put_text("author", &it.created_by);
                 self.put_time("created", it.created_at);
+            }
+            Content::ShortenedSilence(shortening) => {
+                self.put_time("updated", shortening.updated_at);
+                self.put_time("end", shortening.ends_at);
             }
             Content::Unknown => return,
         }

@@ -1,7 +1,11 @@
 //! The store of on-call records, and the rules for merging those of peers.
 
 use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
-use core::{cell::RefCell, ops::Range, time::Duration};
+use core::{
+    cell::{Cell, RefCell},
+    ops::Range,
+    time::Duration,
+};
 
 use super::{
     Acknowledgement, Acknowledgements, ManualEscalation, Override, Overrides,
@@ -32,6 +36,8 @@ pub(crate) struct OnCallStore {
     messages: Messages,
     overrides: Overrides,
     manual: ManualEscalations,
+    /// How many records are about silences.
+    shortened_silences: usize,
     changes: VecDeque<Changed>,
 }
 
@@ -51,8 +57,15 @@ impl OnCallSnapshot {
     /// As [`encode`](Self::encode), without the messages, which have phone numbers, and the other
     /// records that no replay reads.
     pub(crate) fn encode_for_history(&self) -> impl Iterator<Item = (Key, Entry)> {
-        let kept = self.0.iter().filter(|it| {
-            !matches!(it.0, Id::Handoff(_) | Id::Message(_) | Id::Notice(..) | Id::Sender(..))
+        let kept = self.0.iter().filter(|(id, _)| {
+            !matches!(
+                id,
+                Id::Handoff(_)
+                    | Id::Message(_)
+                    | Id::Notice(..)
+                    | Id::Sender(..)
+                    | Id::ShortenedSilence(_)
+            )
         });
         kept.map(|(id, record)| (id.encode(), record.encode()))
     }
@@ -81,6 +94,7 @@ impl Default for OnCallStore {
             messages: Messages::default(),
             overrides: Overrides::default(),
             manual: ManualEscalations::default(),
+            shortened_silences: 0,
             changes: VecDeque::new(),
         }
     }
@@ -112,9 +126,14 @@ impl OnCallStore {
         self.records.len()
     }
 
+    /// Returns whether there is no on-call state. The records about silences are none.
     #[inline]
     pub(crate) fn is_empty(&self) -> bool {
-        self.records.is_empty()
+        self.records.len() == self.shortened_silences
+    }
+
+    pub(crate) const fn shortened_silences(&self) -> usize {
+        self.shortened_silences
     }
 
     pub(crate) fn get(&self, id: &Id) -> Option<&Record> {
@@ -283,6 +302,8 @@ impl OnCallStore {
 
     fn replace(&mut self, id: Id, record: Record, is_shared: bool) {
         let old = self.get(&id).map(|it| it.content.clone());
+        self.shortened_silences +=
+            usize::from(old.is_none() && matches!(id, Id::ShortenedSilence(_)));
         self.acknowledgements.insert(&id, &record.content);
         self.index_later(&id, &record.content);
         self.records.put(id.clone(), record, |_, _| true);
@@ -429,7 +450,8 @@ impl OnCallStore {
     pub(crate) fn sweep(&mut self, now: Timestamp, after: Option<&Id>, count: usize) -> Option<Id> {
         let Self { records, acknowledgements, messages, overrides, manual, .. } = self;
         let index = RefCell::new((acknowledgements, messages, overrides, manual));
-        records.retain_some(after, count, |id, record| {
+        let has_removed_silence = Cell::new(false);
+        let next = records.retain_some(after, count, |id, record| {
             let stays = record.expires_at > now;
             if !stays {
                 let (acknowledgements, messages, overrides, manual) = &mut *index.borrow_mut();
@@ -438,11 +460,22 @@ impl OnCallStore {
                 match id {
                     Id::Override(id) => overrides.remove(id),
                     Id::ManualEscalation(id) => manual.remove(id),
+                    Id::ShortenedSilence(_) => has_removed_silence.set(true),
                     _ => {}
                 }
             }
             stays
-        })
+        });
+        if has_removed_silence.get() {
+            self.count_shortened_silences();
+        }
+        next
+    }
+
+    fn count_shortened_silences(&mut self) {
+        let later = self.records.iter_from(&Id::ShortenedSilence("".into()));
+        self.shortened_silences =
+            later.take_while(|(id, _)| matches!(id, Id::ShortenedSilence(_))).count();
     }
 
     fn index(&mut self) {
@@ -453,6 +486,7 @@ impl OnCallStore {
         for (id, record) in self.records.clone().iter_from(&Id::Message(MessageId(0))) {
             self.index_later(id, &record.content);
         }
+        self.count_shortened_silences();
     }
 
     /// Indexes a record of a kind from [`Id::Message`] on, and ignores any other.

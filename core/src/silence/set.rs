@@ -1,13 +1,16 @@
 //! The write side: the rules by which silences are created, changed, expired and merged.
 
-use alloc::{string::String, sync::Arc};
+use alloc::{string::String, sync::Arc, vec::Vec};
 use core::{ops::Range, time::Duration};
 
 use thiserror::Error;
 use uuid::Uuid;
 
 use super::{
-    Counts, Draft, Id, Silence, State, Table, clocks, size::wire_size, tiers::Compaction,
+    Counts, Draft, Id, Silence, State, Table,
+    clocks::{self, Edits},
+    size::wire_size,
+    tiers::Compaction,
     wire::OTHERS,
 };
 use crate::{
@@ -119,6 +122,7 @@ pub struct Silences {
     table: Arc<Table>,
     /// The index compaction in progress.
     compaction: Option<Compaction>,
+    edits: Edits,
 }
 
 impl Clone for Silences {
@@ -126,6 +130,7 @@ impl Clone for Silences {
         Self {
             table: Arc::new(Table::clone(&self.table).into_fork()),
             compaction: self.compaction.clone(),
+            edits: self.edits.clone(),
             ..*self
         }
     }
@@ -135,7 +140,14 @@ impl Silences {
     /// Creates an empty store. Expired silences are kept for `retention`; `mode` determines which
     /// label names are valid in matchers.
     pub fn new(retention: Duration, limits: Limits, mode: label::Mode) -> Self {
-        Self { retention, limits, mode, table: Arc::default(), compaction: None }
+        Self {
+            retention,
+            limits,
+            mode,
+            table: Arc::default(),
+            compaction: None,
+            edits: Edits::default(),
+        }
     }
 
     /// Replaces the stored silences with those of a table.
@@ -227,17 +239,41 @@ impl Silences {
         let ended =
             self.table.get(id).filter(|own| own.updated_at < own.ends_at && own.ends_at <= now);
         let Some(mut silence) = ended.map(|own| Silence::clone(own)) else { return false };
-        silence.updated_at = silence.ends_at;
+        silence.updated_at = now;
         self.put(now, silence);
         true
     }
 
-    /// As [`merge`](Self::merge), but an expiry at a peer with a faster clock applies at once.
+    /// As [`merge`](Self::merge), but an expiry or an edit at a faster clock applies at once.
     pub(crate) fn merge_from_peer(&mut self, now: Timestamp, silence: Silence) -> bool {
-        match clocks::version_to_store(now, self.table.get(&silence.id.0), silence) {
+        match self.edits.version_to_store(now, self.table.get(&silence.id.0), silence) {
             Some(silence) => self.merge(now, silence),
             None => false,
         }
+    }
+
+    /// Starts the silences that arrived before the other half of their edit, which was just merged
+    /// and has this update time. Returns their IDs.
+    pub(crate) fn start_successors(&mut self, now: Timestamp, updated_at: Timestamp) -> Vec<Id> {
+        let mut successors = self.edits.take_successors(updated_at);
+        successors.retain(|id| {
+            // Somebody may have expired or postponed it since.
+            let waiting = self.table.get(&id.0).filter(|stored| {
+                now < stored.starts_at && stored.state(stored.updated_at) == State::Active
+            });
+            let Some(original) = waiting.map(|stored| Silence::clone(stored)) else { return false };
+            self.put(now, clocks::started(now, original));
+            true
+        });
+        successors
+    }
+
+    /// Removes a silence at once, given a version of it that has `ended`.
+    pub(crate) fn remove(&mut self, now: Timestamp, ended: Silence) {
+        let id = ended.id.clone();
+        self.put(now, ended);
+        let slot = self.table.slot_of(&id).expect("just stored");
+        Arc::make_mut(&mut self.table).remove_if(slot..slot + 1, |_| true);
     }
 
     /// Stores a peer's version of a silence if it is within the retention and wins over the stored
@@ -280,6 +316,7 @@ impl Silences {
         let has_gone = slots.clone().any(|slot| self.table.at(slot).is_some_and(gone));
         let is_last = slots.end >= self.slots();
         let mut removed = 0;
+        self.edits.sweep(now);
         slots.clone().for_each(|slot| self.unindex_if_ended(now, slot));
         // The wall clock was set back, so that silences have begun to mute again.
         if is_last && self.table.is_before_horizon(now) {
@@ -376,9 +413,10 @@ fn may_update(old: &Silence, draft: &Draft, starts_at: Timestamp, now: Timestamp
 }
 
 /// Returns the update time for a change made now. It is later than the old version even if a peer
-/// with a faster clock wrote that one; otherwise the change would lose the merge against it.
+/// with a faster clock wrote that one; otherwise the change would lose the merge against it, or
+/// against the original of a [provisional](clocks) version, which is a few nanoseconds later.
 fn updated_after(old: &Silence, now: Timestamp) -> Timestamp {
-    now.max(old.updated_at + Duration::from_nanos(1))
+    if now > old.updated_at { now } else { old.updated_at + Duration::from_micros(1) }
 }
 
 fn from_draft(id: Id, draft: Draft, starts_at: Timestamp, updated_at: Timestamp) -> Silence {

@@ -160,6 +160,7 @@ fn stops(path: &Path<'_>) -> Times {
             })
     };
     let ended: Times = state.firing.kept.may.complement().iter().filter(is_final).collect();
+    let ended = ended.minus(&state.firing.kept_by_peer);
     let found =
         [&muted, &ended].map(|it| it.and(&flushing).lasting(facts.tick() + facts.lateness()));
     // The member's own flush need not find an end that a peer has delivered.

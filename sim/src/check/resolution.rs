@@ -69,7 +69,8 @@ fn ends(path: &Path<'_>, found: &mut Findings) {
     let Path { facts, webhook, alert, member, state } = *path;
     let tick =
         if facts.role(webhook).is_fallback() { rules::FALLBACK_INTERVAL } else { facts.tick() };
-    for gap in gone(facts, alert).minus(&state.firing.kept.may).iter() {
+    let open = state.firing.kept.may.or(&state.firing.kept_by_peer);
+    for gap in gone(facts, alert).minus(&open).iter() {
         let all = facts.deliveries(webhook, alert);
         let Some(last) = all.clone().rfind(|it| it.at < gap.until && it.fires(alert)) else {
             continue;

@@ -119,6 +119,7 @@ fn ended(facts: &Facts<'_>, firing: &[Firing], member: usize, active: &Times) ->
         };
         let recorded = own.kept.may.next(*at).min(at + facts.tick());
         own.valid.must.contains(at - 2.0 * cluster.skew - 0.5)
+            && !own.kept_by_peer.contains(*at)
             && active
                 .and(&cluster.ready[member])
                 .covers(Span::new(at - 2.0 * cluster.skew - 0.5, recorded))

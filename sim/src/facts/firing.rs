@@ -14,6 +14,8 @@ pub(crate) struct Update {
     pub(crate) times: Span,
     /// Whether the sender gave the start.
     pub(crate) has_start: bool,
+    /// Whether the sender gave the end.
+    pub(crate) has_end: bool,
 }
 
 /// The posts of an alert to a member, and their effect.
@@ -24,6 +26,8 @@ pub(crate) struct Firing {
     pub(crate) valid: Bounds,
     /// When it is valid, or extended after downtime (rule 5).
     pub(crate) kept: Bounds,
+    /// When it has expired, but a peer may have answered that it has a later post (rule 6).
+    pub(crate) kept_by_peer: Times,
 }
 
 impl Update {
@@ -71,8 +75,9 @@ pub(super) fn of_all(cluster: &Cluster<'_>) -> Vec<Vec<Firing>> {
     let mut all = vec![vec![Firing::default(); schedule.members]; schedule.alerts.len()];
     for post in schedule.posts.iter().filter(|it| schedule.is_running(it.member, it.at)) {
         let has_start = post.timestamps == Timestamps::Both;
+        let has_end = post.timestamps != Timestamps::None;
         for &(alert, times) in &post.alerts {
-            all[alert][post.member].posts.push(Update { at: post.at, times, has_start });
+            all[alert][post.member].posts.push(Update { at: post.at, times, has_start, has_end });
         }
     }
     for (member, it) in all.iter_mut().flat_map(|it| it.iter_mut().enumerate()) {
@@ -84,7 +89,37 @@ pub(super) fn of_all(cluster: &Cluster<'_>) -> Vec<Vec<Firing>> {
         it.valid = Bounds { must: times(0), may: times(1) };
         it.kept = Bounds { must: times(2), may: times(3) };
     }
+    for firings in &mut all {
+        for member in 0..firings.len() {
+            firings[member].kept_by_peer = kept_by_peer(cluster, firings, member);
+        }
+    }
     all
+}
+
+/// Returns the periods from an expiry at a member to its next post, as long as the later posts of a
+/// peer may have followed each other without a gap.
+fn kept_by_peer(cluster: &Cluster<'_>, firings: &[Firing], member: usize) -> Times {
+    let (own, skew) = (&firings[member], 2.0 * cluster.skew);
+    let mut periods = Vec::new();
+    for (index, post) in own.posts.iter().enumerate().filter(|(_, post)| post.fires()) {
+        let next = own.posts.get(index + 1).map_or(NEVER, |next| next.at);
+        let expiry = post.times.until - skew;
+        if next < expiry {
+            continue;
+        }
+        for (_, peer) in firings.iter().enumerate().filter(|(peer, _)| *peer != member) {
+            let later = peer.posts.iter().filter(|later| later.at > post.at + 1.0 && later.fires());
+            let extended = own.kept.may.around(post.at).map_or(expiry, |kept| kept.until.min(next));
+            let until = later.fold(None, |until: Option<f64>, later| {
+                let continues = later.at < until.unwrap_or(extended) + skew + rules::ANSWER_WAIT;
+                if continues { Some(later.times.until.max(until.unwrap_or(0.0))) } else { until }
+            });
+            let until = until.map(|until| next.min(until + skew + rules::ANSWER_WAIT));
+            periods.extend(until.map(|until| Span::new(expiry - INSTANT, until)));
+        }
+    }
+    Times::from_iter(periods)
 }
 
 /// Returns until when the post after the `earlier` ones must be valid, may be valid, must be kept

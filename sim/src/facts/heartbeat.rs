@@ -64,7 +64,7 @@ pub(super) fn missing(cluster: &Cluster<'_>) -> Vec<Firing> {
         may_wait.extend(steps.map(|it| Span::new(it.0, it.0 + grace + margin)));
         let must = cluster.ready[member].minus(&may_live).minus(&Times::from_iter(may_wait));
         let valid = Bounds { must, may: Times::between(0.0, NEVER).minus(&must_live) };
-        Firing { posts: Vec::new(), kept: valid.clone(), valid }
+        Firing { kept: valid.clone(), valid, ..Firing::default() }
     };
     must_live.into_iter().enumerate().map(of_member).collect()
 }
@@ -85,7 +85,7 @@ fn failed(cluster: &Cluster<'_>, margin: f64) -> Vec<Firing> {
             valid.must = valid.must.or(&raised.and(&Times::between(0.0, next)));
             valid.may = valid.may.or(&Times::between(failure.at, NEVER).minus(&ended.collect()));
         }
-        Firing { posts: Vec::new(), kept: valid.clone(), valid }
+        Firing { kept: valid.clone(), valid, ..Firing::default() }
     };
     (0..schedule.members).map(of_member).collect()
 }

@@ -2,9 +2,11 @@
 
 mod answers;
 mod calls;
+mod clocks;
 mod cluster;
 mod escalation;
 mod fallback;
+mod false_pages;
 mod firing;
 mod groups;
 mod heartbeats;
@@ -28,6 +30,7 @@ mod restart;
 mod restored;
 mod retention;
 mod schedules;
+mod single_posts;
 
 use std::time::Duration;
 

@@ -494,7 +494,7 @@ fn run_both(fleet: &mut Fleet, senders: &mut [Sender; 2], seconds: f64) {
 /// The alert expires at a member that gets no more posts, while it still fires at the other.
 /// Another webhook of the receiver hangs, so that the group retries at each interval.
 #[test]
-fn a_member_that_gets_no_posts_resolves_an_alert_at_most_once() {
+fn a_member_that_gets_no_posts_leaves_the_alert_to_its_peer() {
     let config = setup("group_wait: 5s, group_interval: 30s", &receiver("team", &[PAGER, "dead"]));
     let mut fleet = Fleet::new(1, 2, &config).expect("it settles");
     fleet.world.receivers_mut().set_behaviour("dead", Behaviour::Hangs);
@@ -506,7 +506,7 @@ fn a_member_that_gets_no_posts_resolves_an_alert_at_most_once() {
     let [_, second_sender] = &mut senders;
     second_sender.run(&mut fleet, 1800.0).expect("posted");
     let delivered: Vec<String> = fleet.notifications(PAGER).iter().map(describe).collect();
-    assert_eq!(delivered, ["firing Down/a", "resolved Down/a", "firing Down/a"]);
+    assert_eq!(delivered, ["firing Down/a"]);
 }
 
 /// The sender repeats the resolution for 15 minutes, while the group keeps firing.

@@ -436,7 +436,8 @@ impl History {
             | Id::Heartbeat(..)
             | Id::Message(_)
             | Id::Notice(..)
-            | Id::Sender(..) => return,
+            | Id::Sender(..)
+            | Id::ShortenedSilence(_) => return,
         };
         let all = cx.records.acknowledgements();
         let is_released = all.end_by_id(id, hash).is_some_and(|end| end.cause == Cause::Released);

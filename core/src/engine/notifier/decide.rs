@@ -114,6 +114,7 @@ impl Notifier {
         if self.open[id].admission != Admission::Summarized {
             self.throttle_gate(cx, id, plan, reason)?;
             self.pacing_gate(cx, id, plan)?;
+            self.reconnect_gate(cx, id, plan)?;
             self.lease_gate(cx, id, plan)?;
         }
         let Some(limit) = cx.state.config.limit(&plan.log_key.receiver) else {

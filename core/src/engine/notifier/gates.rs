@@ -14,7 +14,10 @@ use super::{
         urgency::Urgency,
         verdict::{Delay, Gate, Wait},
     },
-    stages::wait,
+    stages::{
+        settle::{self, Settle},
+        wait,
+    },
 };
 use crate::{
     delivery::{Finished, Plan, Role},
@@ -51,20 +54,53 @@ impl Notifier {
         self.settle.after_pause(now)
     }
 
-    /// Holds the page of resolved alerts while the log of the peers is awaited after an outage.
+    /// Holds steps, heartbeat alerts and the pages of resolved alerts while the state of the peers
+    /// is awaited after an outage.
     #[inline]
     pub(super) fn outage_gate(&mut self, cx: &Context<'_>, id: DeliveryId, plan: &Plan) -> Gate {
         let Some(cluster) = cx.cluster else { return Ok(()) };
-        if !self.open[id].is_belated || self.is_stopping {
-            return Ok(());
-        }
         let now = cx.state.now.instant;
-        let gate = self.settle.after_outage(now, self.target(cx, plan).endpoint(), cluster);
+        let open = &self.open[id];
+        let gate = if self.is_stopping || !self.settle.is_returning(now) {
+            Ok(())
+        } else if settle::needs_on_call_state(cx, open, plan) {
+            self.settle.after_any_outage(now, cluster)
+        } else if open.is_belated {
+            self.settle.after_outage(now, self.target(cx, plan).endpoint(), cluster)
+        } else {
+            Ok(())
+        };
         if gate.is_err() {
             // A throttle that has admitted it must go on with the firing alerts.
             self.throttles.remove(now, id);
         }
         gate
+    }
+
+    /// Dials the missing peers before the retry of a step or a heartbeat alert, and gives them a
+    /// moment. Otherwise the first success after an outage could be a false page.
+    #[inline]
+    pub(super) fn reconnect_gate(&mut self, cx: &Context<'_>, id: DeliveryId, plan: &Plan) -> Gate {
+        let Some(cluster) = cx.cluster else { return Ok(()) };
+        let open = &mut self.open[id];
+        if open.failed_at.is_none()
+            || self.is_stopping
+            || !cluster.lacks_peer_state()
+            || !settle::needs_on_call_state(cx, open, plan)
+        {
+            return Ok(());
+        }
+        let now = cx.state.now.instant;
+        let dialed_at = match open.dialed_at {
+            Some(at) if open.dialed_at > open.failed_at => at,
+            _ => {
+                if self.settle.begin_dial(now) {
+                    self.reports.push_back(Report::Reconnect);
+                }
+                *open.dialed_at.insert(now)
+            }
+        };
+        Settle::after_dial(now, dialed_at)
     }
 
     /// Holds a notification while its service is rate limiting, or a retry while it is down.
@@ -251,16 +287,23 @@ impl Notifier {
         // If the outage has dropped packets, many retries are still connecting and would succeed.
         for id in Vec::from_iter(self.deliveries.ids()) {
             let Some(plan) = self.deliveries.plan(id) else { continue };
-            let is_belated_retry =
-                matches!(self.deliveries.role(id), Some(Role::Group | Role::Digest))
-                    && self.open[id].is_belated
-                    && self.open[id].failures > 0;
-            if is_belated_retry
-                && self.deliveries.is_in_attempt(id)
-                && self.target(cx, plan).endpoint() == endpoint
-            {
+            let is_retry = matches!(self.deliveries.role(id), Some(Role::Group | Role::Digest))
+                && self.open[id].failures > 0;
+            let has_to_wait = || {
+                settle::needs_on_call_state(cx, &self.open[id], plan)
+                    || (self.open[id].is_belated && self.target(cx, plan).endpoint() == endpoint)
+            };
+            if is_retry && self.deliveries.is_in_attempt(id) && has_to_wait() {
                 self.restart_delivery(cx, id, Some(plan.integration.clone()));
             }
+        }
+    }
+
+    /// Ends the pages of a heartbeat's alert that was raised only because peers were unreachable.
+    pub(in crate::engine) fn withdraw_false_alarm(&mut self, cx: &mut Context<'_>, hash: u64) {
+        let keys = cx.log.all_pending().map(|(key, _)| key);
+        for key in Vec::from_iter(keys.filter(|key| cx.log.backlog(key).has_page(hash)).cloned()) {
+            self.withdraw_pages(cx, key, &[hash]);
         }
     }
 

@@ -214,22 +214,26 @@ fn started_count(
     old: Count,
     start: Timestamp,
 ) -> Option<Count> {
-    // A peer has seen this firing end. If that end is an expiry, the peer may have missed a post.
-    let is_over = old.end.is_some_and(|end| {
-        let is_certain = end.cause != Cause::Expired
-            || alert.restored.is_unconfirmed
-            || alert.alert.ends_at.at <= end.at;
-        end.holds() && is_certain && alert.alert.updated_at < end.at
-    });
     // A person's first notification needs the count, and is due even for a stale alert.
     let is_current = !alert.is_stale(state.now.wall)
         || state.config.extensions().schedules.target(source).is_some();
-    if is_over || !is_current {
+    if has_ended_at_peer(alert, old) || !is_current {
         return None;
     }
     let earlier = End::before(&alert.alert, state.downtime.resumed_at());
     let not_before = old.not_before.max(earlier.map_or(Timestamp::EPOCH, |end| end.at));
     Some(Count { not_before, ..old }.started(start))
+}
+
+/// Returns whether a count shows that a peer has seen the current firing of an alert end. If that
+/// end is an expiry, the peer may have missed a post.
+pub(super) fn has_ended_at_peer(alert: &alert::Entry, count: Count) -> bool {
+    count.end.is_some_and(|end| {
+        let is_certain = end.cause != Cause::Expired
+            || alert.restored.is_unconfirmed
+            || alert.alert.ends_at.at <= end.at;
+        end.holds() && is_certain && alert.alert.updated_at < end.at
+    })
 }
 
 /// Moves the running counts of receivers that no longer exist to the alert's current receivers.

@@ -68,7 +68,7 @@ pub(in crate::engine) fn on_posted(
             let misses = if have_stayed { since..Timestamp::MAX } else { NOTHING };
             (End::before(&entry.alert, since), misses)
         }
-        Transition::Refired(end) => (Some(end), NOTHING),
+        Transition::Refired(end) => ((!update.was_kept_by_peer).then_some(end), NOTHING),
         Transition::Renewed | Transition::Resolved(_) => (None, NOTHING),
     };
     if let Some(evidence) = end.map(|end| Evidence::Refired(end, start)) {

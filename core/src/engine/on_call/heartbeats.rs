@@ -244,14 +244,24 @@ impl HeartbeatMonitor {
     }
 
     /// Returns the heartbeats, ascending, for which a post has a valid firing alert.
-    pub(super) fn beats_in(heartbeats: &Heartbeats, batch: &AlertBatch, now: Now) -> Vec<usize> {
+    pub(super) fn beats_in(
+        heartbeats: &Heartbeats,
+        batch: &AlertBatch,
+        state: &StateRef<'_>,
+    ) -> Vec<usize> {
+        let now = state.now;
         let mut all = Vec::new();
         let mut found = Vec::new();
         for posted in batch.iter().filter(|posted| posted.invalid.is_none()) {
             // Without an end, an alert fires whatever `resolve_timeout` is.
             let times =
                 AlertTimes::new(posted.starts_at, posted.ends_at, ON_CALL_RETENTION, now.wall);
-            if times.is_ok_and(|times| times.ends_at.at > now.wall) {
+            // By a fast clock the end has passed, and only the stored alert shows that it fires.
+            let is_revived = || {
+                let stored = state.alerts.find(posted.fingerprint, posted.labels);
+                stored.is_some_and(|id| !state.alert(id).alert.is_resolved(now.wall))
+            };
+            if times.is_ok_and(|times| times.ends_at.at > now.wall || is_revived()) {
                 heartbeats.of_alert(&Labels::from_packed(posted.labels), &mut found);
                 all.extend_from_slice(&found);
             }

@@ -6,7 +6,14 @@
 use alloc::{boxed::Box, collections::BTreeSet, sync::Arc};
 use core::ops::Range;
 
-use crate::{cluster::Source, engine::Records, id::WorkId, nflog, on_call::record, silence::Ended};
+use crate::{
+    cluster::Source,
+    engine::{Records, state::downtime::Lapsing},
+    id::WorkId,
+    nflog,
+    on_call::record,
+    silence::Ended,
+};
 
 /// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
 /// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".
@@ -18,6 +25,13 @@ const EXPENSIVE_ITEM_COST: usize = 16;
 /// An incremental scan of the state, with its cursor.
 #[derive(Debug)]
 pub(in crate::engine) enum Task {
+    /// Asks the peers whether they keep the alerts that expire here.
+    AskPeers {
+        /// The ends of those alerts.
+        lapsing: Lapsing,
+        /// The index of the next alert to visit.
+        next: u32,
+    },
     /// Merges records from a peer.
     Merge {
         /// The remaining records.

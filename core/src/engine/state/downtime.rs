@@ -6,7 +6,11 @@
 //! time, it records in the journal that it is running; if it is late, it was paused.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use core::{num::NonZeroU32, ops::Range, time::Duration};
+use core::{
+    num::NonZeroU32,
+    ops::{Range, RangeInclusive},
+    time::Duration,
+};
 
 use super::{
     expiries::{Expiries, second_after},
@@ -46,6 +50,8 @@ const LEAD: i64 = 4;
 pub(in crate::engine) struct Downtime {
     /// The Unix seconds at which to wake up: at most one for each second of an hour.
     wake_ups: BTreeSet<i64>,
+    /// The first second that the last wake-up was for.
+    woken_for: i64,
     /// The second of the last tracked expiry. The alerts of one post usually share it.
     last_expiry: i64,
     expiries: Expiries,
@@ -84,6 +90,30 @@ pub(in crate::engine) enum WakeUp {
     AfterPause,
 }
 
+/// The Unix seconds of a wake-up. They stand for the ends that have just passed, and for those that
+/// are [`LEAD`] seconds ahead.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::engine) struct Lapsing {
+    first: i64,
+    last: i64,
+}
+
+impl Lapsing {
+    pub(super) fn contains(self, end: Timestamp) -> bool {
+        self.seconds().iter().any(|seconds| seconds.contains(&second_after(end)))
+    }
+
+    const fn seconds(self) -> [RangeInclusive<i64>; 2] {
+        [self.first..=self.last, self.first + LEAD..=self.last + LEAD]
+    }
+}
+
+/// Returns an end if [`Expiries`] counts it.
+#[inline]
+fn counted(now: Timestamp, end: Timestamp, posted_at: Timestamp) -> Option<Timestamp> {
+    (now < end && end <= posted_at + RENEWABLE_EXPIRY_MAX).then_some(end)
+}
+
 /// Returns how long an alert is valid without another post, if its sender renews it.
 fn validity(alert: &Alert) -> Option<Duration> {
     let validity = alert.ends_at.at.since(alert.updated_at);
@@ -104,6 +134,7 @@ impl Downtime {
     pub(in crate::engine) fn new(now: Now, warm_up: Duration) -> Self {
         Self {
             wake_ups: BTreeSet::new(),
+            woken_for: 0,
             last_expiry: 0,
             expiries: Expiries::default(),
             warm_up,
@@ -135,10 +166,29 @@ impl Downtime {
     /// Records that a post has moved the end of an alert.
     #[inline]
     pub(super) fn count_expiry(&mut self, now: Timestamp, update: &Update) {
-        let counted =
-            |end, posted_at| (now < end && end <= posted_at + RENEWABLE_EXPIRY_MAX).then_some(end);
-        self.expiries
-            .shift(counted(update.before.ends_at, update.before.at), counted(update.ends_at, now));
+        let from = counted(now, update.before.ends_at, update.before.at);
+        self.expiries.shift(from, counted(now, update.ends_at, now));
+    }
+
+    /// Moves the end of an alert without a post.
+    pub(super) fn move_end(
+        &mut self,
+        now: Timestamp,
+        alerts: &mut Store,
+        id: AlertId,
+        to: Timestamp,
+    ) {
+        let Alert { ends_at, updated_at, .. } =
+            alerts.get(id).expect("the caller has seen it").alert;
+        self.expiries.shift(counted(now, ends_at.at, updated_at), counted(now, to, updated_at));
+        self.track_expiry(now, to);
+        alerts.set_end(id, to, now);
+    }
+
+    pub(super) fn lapsing(&mut self, now: Timestamp) -> Option<Lapsing> {
+        let lapsing = Lapsing { first: self.woken_for, last: unix_seconds(now) };
+        let mut seconds = lapsing.seconds().into_iter();
+        seconds.any(|seconds| self.expiries.has_any(seconds)).then_some(lapsing)
     }
 
     pub(super) fn take_expired(&mut self, now: Timestamp) -> bool {
@@ -159,6 +209,7 @@ impl Downtime {
         if first > now {
             return None;
         }
+        self.woken_for = unix_seconds(first);
         self.wake_ups = self.wake_ups.split_off(&(unix_seconds(now) + 1));
         Some(if now.since(first) > PAUSE_MIN { WakeUp::AfterPause } else { WakeUp::OnTime })
     }
@@ -377,6 +428,10 @@ impl Downtime {
     #[inline]
     pub(super) fn take_new_starts(&mut self) -> Option<BTreeMap<AlertId, NewStart>> {
         self.new_starts.as_mut().filter(|starts| !starts.is_empty()).map(core::mem::take)
+    }
+
+    pub(super) const fn is_replay(&self) -> bool {
+        self.new_starts.is_none()
     }
 
     /// Prepares the replay of a process that started at this time.

@@ -1,6 +1,7 @@
 //! How many alerts expire in each second of the next hour, unless they are posted again.
 
 use alloc::collections::BTreeMap;
+use core::ops::RangeInclusive;
 
 use crate::time::Timestamp;
 
@@ -39,6 +40,12 @@ impl Expiries {
             self.last = Move { from, to, count: 0 };
         }
         self.last.count = self.last.count.saturating_add(1);
+    }
+
+    /// Returns whether an alert is counted in one of these seconds.
+    pub(super) fn has_any(&mut self, seconds: RangeInclusive<i64>) -> bool {
+        self.apply_last();
+        self.counts.range(seconds).any(|(_, count)| *count > 0)
     }
 
     /// Returns whether an alert has expired since the last call.

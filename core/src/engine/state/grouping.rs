@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use super::State;
 use crate::{
-    alert::{RouteLists, firing},
+    alert::{RouteLists, Watch, firing},
     config::Config,
     engine::{
         effects::Effects,
@@ -43,6 +43,9 @@ impl State {
         mut on_created: impl FnMut(&Group, &Tree),
     ) {
         let entry = self.alerts.get(id).expect("the caller stored it");
+        if entry.watch == Watch::AwaitsRepeat {
+            return;
+        }
         let starts_at = entry.alert.starts_at.at;
         let fires = !entry.alert.is_resolved(now.wall);
         let mut joined = 0;

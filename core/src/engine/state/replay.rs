@@ -102,6 +102,7 @@ impl State {
     /// Lets an alert expire as recorded.
     pub(in crate::engine) fn expire_alert(&mut self, now: Now, alert: &Alert) {
         if let Some(id) = self.find_alert(alert) {
+            self.release_post(now.wall, id);
             self.alerts.set_end(id, alert.ends_at.at.min(now.wall), now.wall);
         }
     }

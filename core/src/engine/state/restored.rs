@@ -5,7 +5,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Downtime, NewStart, State, StateRef, WakeUp};
+use super::{Downtime, NewStart, State, StateRef, WakeUp, downtime::Lapsing};
 use crate::{
     alert::{Alert, AtStop, Entry, Mark, firing},
     config::Config,
@@ -96,6 +96,13 @@ impl State {
             Downtime::restore(&mut self.alerts, last_run, timers);
         }
         let stopped_at = last_run.map_or(logged_at, |run| run.until).max(posted_at).min(now);
+        if !self.config.extensions().escalations.is_empty() {
+            for (id, Entry { alert, .. }) in self.alerts.iter() {
+                if alert.timeout && !alert.is_resolved(stopped_at) {
+                    self.single_posts.add(now, id, alert.updated_at);
+                }
+            }
+        }
         RestoredAlerts { ids: restored, stopped_at }
     }
 
@@ -108,6 +115,11 @@ impl State {
     /// Returns the record of this run's length if it is due to be journaled.
     pub(in crate::engine) fn pop_run_length(&mut self, now: Instant) -> Option<GroupTimer> {
         self.downtime.pop_run_length(now)
+    }
+
+    /// Returns the ends that the last wake-up was for, unless no alert has one of them.
+    pub(in crate::engine) fn lapsing(&mut self, now: Timestamp) -> Option<Lapsing> {
+        self.downtime.lapsing(now)
     }
 
     /// Returns whether an alert has expired since the last call. Most are renewed in time.
@@ -141,7 +153,8 @@ impl State {
     /// Extends the alerts that were firing when the process stopped running. Returns whether any
     /// end changed.
     pub(in crate::engine) fn extend_restored(&mut self) -> bool {
-        self.downtime.extend(&mut self.alerts)
+        let has_extended = self.downtime.extend(&mut self.alerts);
+        self.resume_single_posts() || has_extended
     }
 
     fn states_at_stop(

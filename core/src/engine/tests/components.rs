@@ -72,7 +72,7 @@ fn post(state: &mut State, name: &str, job: &str) -> (AlertId, usize) {
     let times = AlertTimes::new(None, None, Duration::from_secs(300), now.wall).expect("valid");
     let posted = batch.iter().next().expect("one alert");
     let Ok(Update { id, transition: Transition::New, .. }) =
-        state.upsert(now.wall, None, &posted, times)
+        state.upsert(now, None, &posted, times, false)
     else {
         panic!("the alert is new");
     };

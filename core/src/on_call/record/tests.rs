@@ -26,6 +26,13 @@ fn a_handoff_is_read_and_written() {
 }
 
 #[test]
+fn a_shortened_silence_is_read_and_written() {
+    let content = read("campana/shortened-silence", "-", &[("updated", 1), ("end", 2)], &[]);
+    let [updated_at, ends_at] = [1, 2].map(Timestamp::from_nanos);
+    assert_eq!(content, Content::ShortenedSilence(Shortening { updated_at, ends_at }));
+}
+
+#[test]
 fn a_manual_escalation_is_read_and_written_with_and_without_positions() {
     let texts = [
         ("matchers", "{team=\"db\"}"),

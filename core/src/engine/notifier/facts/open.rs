@@ -14,6 +14,8 @@ pub(crate) struct Open {
     pub(crate) since: Instant,
     /// When its last attempt failed; `None` if it has alerts that no attempt had.
     pub(crate) failed_at: Option<Instant>,
+    /// When it last made this member dial its missing peers.
+    pub(crate) dialed_at: Option<Instant>,
     /// The number of failed attempts, which wraps around.
     pub(crate) failures: u8,
     /// Whether the plan still has the alerts exactly as the flush found them just now.
@@ -56,6 +58,7 @@ impl Open {
             group,
             since,
             failed_at: None,
+            dialed_at: None,
             failures: 0,
             is_fresh: true,
             is_withdrawn: false,

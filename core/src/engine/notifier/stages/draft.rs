@@ -335,7 +335,9 @@ impl Rules<'_> {
         let memory = restored.map(|stored| stored.restored).unwrap_or_default();
         let evidence = if is_missed {
             Evidence::Missed
-        } else if peers.is_some_and(|peers| peers.fired_since_resolution(copy, memory)) {
+        } else if peers.is_some_and(|peers| peers.fired_since_resolution(copy, memory))
+            || (self.cx.has_peers() && state.find(copy).is_some_and(|id| state.is_kept_by_peer(id)))
+        {
             if !firing::is_posted_resolved(&copy.alert) {
                 draft.keeps_resolved = Some(KeepResolved::FiresAtPeer);
             }

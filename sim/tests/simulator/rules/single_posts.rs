@@ -1,0 +1,164 @@
+//! An alert that was posted once keeps firing until it has escalated (docs/SENDERS.md).
+
+use campana_core::config::join_extensions;
+use serde_json::json;
+
+use super::{HOUR, Test, config, escalation::escalating, without_resolved};
+
+/// Both steps come after the default `resolve_timeout` of five minutes.
+const STEPS: &str = "[{after: 10m, receiver: phone}, {after: 20m, receiver: lead}]";
+
+fn start(members: u32) -> Test {
+    Test::new(members, &escalating("", "", STEPS), &[])
+}
+
+impl Test {
+    /// Waits until a second, and then posts an alert without any times to some members.
+    pub(super) fn post_untimed(&mut self, second: f64, members: &[usize], name: &str) {
+        self.until(second);
+        let (name, instance) = name.split_once('/').expect("a name and an instance");
+        let body = json!([{"labels": {"alertname": name, "instance": instance}}]).to_string();
+        for &member in members {
+            assert_eq!(self.send(member, "POST", "/api/v2/alerts", &body).0, 200);
+        }
+    }
+}
+
+#[test]
+fn a_single_post_fires_until_its_last_step_is_due() {
+    for members in [&[0][..], &[0, 1, 2]] {
+        let mut test = start(members.len() as u32);
+        test.post_untimed(0.0, members, "A/a");
+        // A sender's retry is the same post.
+        test.post_untimed(9.0, members, "A/a");
+        test.until(HOUR);
+        test.assert_delivered("pager", &[(1, "+A/a"), (1261, "-A/a")]);
+        test.assert_delivered("phone", &[(601, "+A/a"), (1261, "-A/a")]);
+        test.assert_delivered("lead", &[(1201, "+A/a"), (1261, "-A/a")]);
+    }
+}
+
+#[test]
+fn all_other_alerts_expire_as_in_alertmanager() {
+    let mut test = start(1);
+    test.post_untimed(0.0, &[0], "Twice/a");
+    test.post_untimed(0.0, &[0], "Info/a");
+    test.post(0, "WithEnd/a", 0.0, 300.0);
+    test.post_untimed(11.0, &[0], "Twice/a");
+    test.until(HOUR);
+    let mut resolved = test.delivered("pager").split_off(3);
+    resolved.sort();
+    let resolved = Vec::from_iter(resolved.iter().map(|(at, alerts)| (*at, &**alerts)));
+    assert_eq!(resolved, [(301, "-Info/a"), (301, "-WithEnd/a"), (361, "-Twice/a")]);
+    test.assert_delivered("phone", &[]);
+}
+
+#[test]
+fn a_reaction_or_another_post_ends_the_hold() {
+    type Reaction = fn(&mut Test);
+    let acknowledge: Reaction = |test| _ = test.acknowledge(0, "2m");
+    let silence: Reaction = |test| _ = test.fleet.silence(0, "A", 100.0).expect("it is valid");
+    let resolve: Reaction = |test| test.post(0, "A/a", 0.0, 700.0);
+    let repost: Reaction = |test| test.post_untimed(700.0, &[0], "A/a");
+    for (react, ends_by) in
+        [(acknowledge, 701.0), (silence, 722.0), (resolve, 701.0), (repost, 1001.0)]
+    {
+        let mut test = start(1);
+        test.post_untimed(0.0, &[0], "A/a");
+        test.until(700.0);
+        assert!(test.get("/api/v2/alerts").contains("alertname"));
+        react(&mut test);
+        test.until(ends_by);
+        assert_eq!(test.get("/api/v2/alerts").trim(), "[]");
+        test.until(HOUR);
+        test.assert_delivered("lead", &[]);
+    }
+}
+
+#[test]
+fn an_acknowledgement_does_not_end_an_alert_before_its_timeout() {
+    let mut test = start(1);
+    test.post_untimed(0.0, &[0], "A/a");
+    test.until(30.0);
+    test.acknowledge(0, "8h");
+    test.until(HOUR);
+    test.assert_delivered("pager", &[(1, "+A/a"), (301, "-A/a")]);
+}
+
+#[test]
+fn only_the_first_round_is_held_however_long_it_is() {
+    let phone = "- {name: phone, webhook_configs: [{url: 'http://phone/'}]}";
+    let extensions =
+        "escalations: [{receiver: team, repeat: 3h, steps: [{after: 2h, receiver: phone}]}]";
+    let main = config("group_interval: 60s", phone);
+    let joined = join_extensions(main.as_bytes(), "extensions.yml", extensions.as_bytes());
+    let mut test = Test::new(1, &String::from_utf8(joined).expect("UTF-8"), &[]);
+    test.post_untimed(0.0, &[0], "A/a");
+    test.until(6.0 * HOUR);
+    test.assert_delivered("pager", &[(1, "+A/a"), (7261, "-A/a")]);
+    test.assert_delivered("phone", &[(7201, "+A/a"), (7261, "-A/a")]);
+}
+
+#[test]
+fn the_hold_outlasts_a_crash_or_a_freeze_even_across_a_step() {
+    for (from, until) in [(100.0, 110.0), (250.0, 400.0), (500.0, 700.0), (1100.0, 5000.0)] {
+        for is_freeze in [false, true] {
+            let mut test = start(1);
+            let host = test.fleet.host(0);
+            test.post_untimed(0.0, &[0], "A/a");
+            test.until(from);
+            if is_freeze {
+                test.fleet.world.pause(host);
+                test.until(until);
+                test.fleet.world.resume(host);
+            } else {
+                test.kill(0);
+                test.start_at(until, 0);
+            }
+            test.until(2.0 * HOUR);
+            for receiver in ["pager", "phone", "lead"] {
+                let case = format!("{receiver}, down from {from}, freeze: {is_freeze}");
+                assert_eq!(test.alerts(receiver), ["+A/a", "-A/a"], "{case}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_next_member_sends_the_last_step_after_the_hold_has_ended() {
+    let mut test = start(2);
+    test.post_untimed(0.0, &[0, 1], "A/a");
+    test.until(1200.0);
+    test.kill(0);
+    test.until(HOUR);
+    assert_eq!(test.alerts("lead"), ["+A/a", "-A/a"]);
+}
+
+#[test]
+fn the_last_of_many_posts_is_not_held_by_a_member_that_knows_only_that_one() {
+    for has_disk in [true, false] {
+        let mut test = start(2);
+        for second in [0.0, 60.0] {
+            test.post_untimed(second, &[0, 1], "A/a");
+        }
+        if has_disk {
+            test.stop_at(100.0, 1);
+            test.start(1);
+        } else {
+            test.replace_at(100.0, 1);
+            test.post_untimed(101.0, &[0, 1], "A/a");
+        }
+        test.until(HOUR);
+        assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"], "{has_disk}");
+        test.assert_delivered("phone", &[]);
+    }
+}
+
+#[test]
+fn each_new_failure_is_held_even_if_no_resolution_is_sent() {
+    let mut test = Test::new(1, &without_resolved(&escalating("", "", STEPS)), &[]);
+    test.post_untimed(0.0, &[0], "A/a");
+    test.post_untimed(HOUR, &[0], "A/a");
+    test.until(2.0 * HOUR);
+    test.assert_delivered("lead", &[(1201, "+A/a"), (4801, "+A/a")]);
+}
