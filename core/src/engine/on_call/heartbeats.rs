@@ -214,7 +214,6 @@ impl HeartbeatMonitor {
                 last,
                 not_before,
                 failed_senders: Vec::new(),
-                excused_until: Timestamp::MIN,
             });
             self.schedules.push(schedule);
             self.by_key.insert(key, index);

@@ -143,10 +143,13 @@ impl Heartbeats {
         let first = self.first_of(&report.name)?;
         let (heartbeat, expected) = (&self.list[first], &self.expected[&report.name]);
         let query = report.read_query(&expected.values);
-        let labels = &query.labels;
+        let of_format = report.body.as_ref().map(|body| &body.sender);
+        // `expect` can list the sender that a format names, as its alert shows it.
+        let added = of_format.into_iter().flat_map(Labels::iter);
+        let added = added.filter(|(name, _)| query.labels.get(name).is_none());
+        let labels = &Labels::from_pairs(query.labels.iter().chain(added));
 
         let instance = labels.filter(|name| name == "instance");
-        let of_format = report.body.as_ref().map(|body| &body.sender);
         let named = of_format.filter(|_| instance.is_empty()).unwrap_or(&instance);
         let of_expect = labels.filter(|name| expected.values.has_label(name));
         let named = named.iter().filter(|(name, _)| of_expect.get(name).is_none());

@@ -29,8 +29,6 @@ pub struct HeartbeatStatus {
     pub(crate) not_before: Timestamp,
     /// The unlisted senders that have failed. Only the first heartbeat of a name has them.
     pub(crate) failed_senders: Vec<FailedSender>,
-    /// Until when the alert of a failed sender explains the lack of a beat.
-    pub(crate) excused_until: Timestamp,
 }
 
 /// An unlisted sender whose alert fires.
@@ -61,7 +59,7 @@ impl HeartbeatStatus {
         if self.last.is_failure() {
             return self.last.at();
         }
-        self.timeout_at().max(self.not_before).max(self.excused_until)
+        self.timeout_at().max(self.not_before)
     }
 
     /// Returns whether it has raised, or can raise by itself, an alert with these labels.

@@ -13,7 +13,6 @@ use crate::{
     alert::AlertBatch,
     engine::state::StateRef,
     label::Labels,
-    nflog::notified::CLOCK_SKEW_MAX,
     on_call::{
         Heartbeats, OnCallStore,
         heartbeat::{
@@ -126,13 +125,6 @@ impl HeartbeatMonitor {
             }
         }
         let status = &mut Arc::make_mut(&mut self.statuses)[first];
-        // A run that has failed has paged already, and must not page again for being late.
-        let reports = failed.iter().map(|sender| sender.report.at);
-        let last = reports.filter(|at| *at <= now.wall + CLOCK_SKEW_MAX).max();
-        status.excused_until = match last {
-            Some(at) if heartbeat.expect.is_empty() => heartbeat.period.deadline_after(at),
-            _ => Timestamp::MIN,
-        };
         core::mem::replace(&mut status.failed_senders, failed)
     }
 

@@ -72,6 +72,18 @@ fn a_sender_that_expect_lacks_has_its_own_alert() {
 }
 
 #[test]
+fn expect_can_list_the_sender_that_a_format_names() {
+    assert_steps(
+        "{name: job, expect: [{group_key: a}]}",
+        &[("/1?groupKey=a", 200, "-"), ("/0?groupKey=b", 400, "-"), ("/0?groupKey=a", 200, "")],
+    );
+    assert_steps(
+        "{name: job, expect: [{group_key: a}, {group_key: b}]}",
+        &[("/1?groupKey=a", 200, "-"), ("/0?groupKey=b", 200, "-"), ("/0?groupKey=a", 200, "")],
+    );
+}
+
+#[test]
 fn the_alert_of_a_sender_says_what_happened_and_keeps_the_configured_labels() {
     let settings = "labels: {instance: p}, annotations: {runbook_url: wiki, summary: Backup}";
     let mut test = start(1, &format!("{{name: job, {settings}}}"));
@@ -186,13 +198,18 @@ fn listing_a_failed_sender_continues_its_alert_and_removing_the_heartbeat_resolv
 }
 
 #[test]
-fn a_failed_run_is_not_also_late_but_the_next_one_is() {
-    let mut test = start(1, "{name: job, timeout: 70m}");
-    beat(&mut test, 0, "job/0?instance=a");
-    test.until(HOUR);
-    beat(&mut test, 0, "job/1?instance=a");
-    test.until(HOUR + 69.0 * 60.0);
-    assert_eq!(failed(&mut test, 0), "a");
-    test.until(HOUR + 71.0 * 60.0);
-    assert_eq!(failed(&mut test, 0), "- a");
+fn the_failures_of_a_sender_do_not_hide_that_no_beat_comes() {
+    for timing in ["timeout: 90m", "schedule: '0 * * * *', grace: 30m"] {
+        let mut test = start(1, &format!("{{name: job, {timing}}}"));
+        beat(&mut test, 0, "job/0?instance=b");
+        // The alert of a may be silenced or acknowledged, so it cannot stand for the end of b.
+        for run in 1..=6 {
+            test.until(f64::from(run) * HOUR / 3.0);
+            beat(&mut test, 0, "job/1?instance=a");
+        }
+        assert_eq!(failed(&mut test, 0), "- a", "{timing}");
+        beat(&mut test, 0, "job/0?instance=b");
+        test.fleet.run(1.0);
+        assert_eq!(failed(&mut test, 0), "a", "{timing}");
+    }
 }
