@@ -135,7 +135,7 @@ fn errors_have_alertmanagers_messages() {
                 comment: "0123456789abcdef0123456789".into(),
                 ..draft(Some(&made.id), "1", 100, 200)
             },
-            "silence exceeded maximum size: 102 bytes (limit: 99 bytes)",
+            "silence exceeded maximum size: 103 bytes (limit: 99 bytes)",
         ),
     ];
     for (draft, want) in rows {
