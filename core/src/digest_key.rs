@@ -7,8 +7,19 @@ use crate::label::Labels;
 /// The group key of the summaries of notifications above a limit. No route has such a key.
 pub(crate) const SUMMARY_KEY: &str = "{}/limit:{}";
 
+/// The group key under which an integration logs its summaries of old pages.
+pub(crate) const OLD_PAGES_KEY: &str = "{}/old_pages:{}";
+
+/// The prefix of the group keys under which old pages are stored.
+pub(crate) const OLD_PAGE_RECORD_PREFIX: &str = "campana/old-page/";
+
 /// The prefix of the group keys of digests. No route has such a key.
 pub(crate) const PREFIX: &str = "{}/on_failure:";
+
+/// Returns the group key that receivers see in one summary of old pages and in its resolution.
+pub(crate) fn old_summary_key(id: u64) -> String {
+    format!("{{}}/old_pages:{{id=\"{id:016x}\"}}")
+}
 
 /// Returns whether a group key is that of a digest.
 pub(crate) fn is_digest(group_key: &str) -> bool {

@@ -1008,6 +1008,7 @@ impl Engine {
         Checkpoint {
             image,
             pending: self.nflog.share_pending(),
+            old_pages: self.nflog.old_pages().clone(),
             retention: self.settings.data_retention,
             records: self.records.snapshot(),
             groups: self.state.groups().snapshot(),
@@ -1167,7 +1168,12 @@ impl Engine {
         let indexes = self.scheduler.batch_size().next(next, self.state.alerts().end());
         let next = indexes.end;
 
-        let is_used = |entry: &alert::Entry| self.notifier.is_in_digest(entry.nflog_hash);
+        // A failed receipt makes the page of a resolved alert pending again.
+        let is_used = |entry: &alert::Entry| {
+            let mut messages = self.records.messages().naming(entry.nflog_hash);
+            self.notifier.is_in_digest(entry.nflog_hash)
+                || messages.any(|(_, message)| message.awaits_receipt())
+        };
         self.state.sweep_alerts(now.wall, indexes, is_used);
         (next < self.state.alerts().end()).then_some(Task::SweepAlerts { next })
     }
@@ -1240,7 +1246,8 @@ impl Engine {
         // A replay of history ends at the `Stopping` record, so all changes must precede it.
         self.drain(now, Scope::Changes);
         self.report(now, &Observation::Noted(&Detail::Stopping));
-        self.notifier.stop(now.instant);
+        let Parts { mut cx, notifier, .. } = self.parts(now);
+        notifier.stop(&mut cx);
         for call in self.reloader.give_up() {
             self.effects.push(Output::Response(call, Err(RequestError::Stopping)));
         }

@@ -113,8 +113,6 @@ pub(crate) enum KeepResolved {
     ClockWentBack,
     /// A reload has changed or moved an integration during its delivery.
     IntegrationChanged,
-    /// This member shuts down and has left the notification to a peer, which may never send it.
-    LeftToPeer,
 }
 
 impl FlushInProgress {

@@ -23,6 +23,18 @@ tests:
       - {between: [3h10m, 3h10m10s], receiver: chat, firing: DiskFull}
       - {between: [3h10m, 3h10m10s], receiver: chat, resolved: DiskFull}
 
+  - name: The receiver is down for hours
+    events:
+      - {at: 3h, fails: chat}
+      - {at: 3h, post: {labels: {alertname: DiskFull}, for: 4m}}
+      - {at: 4h, post: {labels: {alertname: SlowQueries}, for: 4m}}
+      - {at: 8h, works: chat}
+      - {at: 8h, post: {alertname: HighLoad}}
+    expect:
+      - {at: 8h0m30s, receiver: chat, firing: HighLoad}
+      - {at: 8h0m31s, receiver: chat, firing: [DiskFull, SlowQueries]}
+      - {at: 8h0m31s, receiver: chat, resolved: [DiskFull, SlowQueries]}
+
   - name: The server is down for ten minutes
     events:
       - {at: 3h, post: {alertname: DiskFull}}

@@ -22,6 +22,7 @@ mod lost_page;
 mod manual;
 mod memory;
 mod muting;
+mod old_pages;
 mod operation;
 mod receipts;
 mod resolution;
@@ -33,7 +34,7 @@ pub use self::{
 };
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 19] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 20] = [
     answers::check,
     calls::check,
     comparison::check,
@@ -50,6 +51,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 19] = [
     manual::check,
     memory::check,
     muting::check,
+    old_pages::check,
     receipts::check,
     resolution::check,
     withdrawal::check,

@@ -93,7 +93,9 @@ pub fn generate_within(profile: Profile, seed: u64, bounds: &Bounds) -> Schedule
                 .schedule(None);
         }
     };
-    if bounds.has_side_paths { side_paths::add(schedule, bounds, rota) } else { schedule }
+    // An outage of hours makes a run many times longer, and those of `Flushes` are to be short.
+    let hours = if profile == Profile::Flushes { 0.0 } else { 0.025 };
+    if bounds.has_side_paths { side_paths::add(schedule, bounds, rota, hours) } else { schedule }
 }
 
 /// Returns a schedule without events for a cluster with default settings on a local network.

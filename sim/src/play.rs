@@ -49,9 +49,12 @@ pub fn play_on_fleet(schedule: &Schedule, traces: bool) -> Result<(Run<'_>, Flee
     fleet.world.run_until(START + seconds(schedule.end));
     requests.collect(&mut fleet.world)?;
     let urls: Vec<String> = (0..schedule.webhooks.len()).map(|it| url(schedule, it)).collect();
+    let requests_to_webhooks = fleet.world.receivers().attempts(schedule, &urls).into_iter();
+    let (old_summaries, attempts) = requests_to_webhooks.partition(|attempt| attempt.is_old);
     let run = Run {
         schedule,
-        attempts: fleet.world.receivers().attempts(schedule, &urls),
+        attempts,
+        old_summaries,
         silences: requests.silences,
         acknowledgements: requests.acknowledgements,
         escalations: requests.escalations,

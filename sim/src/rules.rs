@@ -17,8 +17,11 @@ pub const PUSHOVER_PLACES: usize = 2;
 /// See [`PUSHOVER_PLACES`].
 pub const PUSHOVER_PLACE_TIME: f64 = 10.0;
 
-/// Rule 1: how long a resolved alert stays pending after Alertmanager would have given up.
+/// Rule 1: how long after Alertmanager would have given up the page of a resolved alert is old.
 pub const PENDING_GRACE: f64 = 900.0;
+
+/// Rule 1: the longest wait between two attempts of a summary of old pages.
+pub const OLD_SUMMARY_WAIT_MAX: f64 = 3600.0;
 
 /// Rule 1: for how long after a reorder the entries of peers end no page that was pending.
 pub const RELOAD_SPREAD_MAX: f64 = 300.0;

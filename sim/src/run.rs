@@ -11,8 +11,10 @@ use crate::schedule::{Attempt, Role, Schedule};
 pub struct Run<'a> {
     /// The schedule.
     pub schedule: &'a Schedule,
-    /// The requests to all webhooks, in order.
+    /// The requests of groups and digests to all webhooks, in order.
     pub attempts: Vec<Attempt>,
+    /// The requests with a summary of old pages or its resolution, in order.
+    pub old_summaries: Vec<Attempt>,
     /// The result of each silence of the schedule.
     pub silences: Vec<Receipt>,
     /// The result of each acknowledgement of the schedule.

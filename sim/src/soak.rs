@@ -1,10 +1,12 @@
 //! The soak test: the same load with ever-new labels must cost the same on an early and a late day.
 
+mod outage;
 mod workload;
 
 use std::time::Duration;
 
 use campana_core::persist::CHECKPOINT_FILE;
+use campana_sim::HostId;
 
 use self::workload::Workload;
 
@@ -20,6 +22,10 @@ const FIGURES: [&str; 6] = [
     "Notifications per day",
 ];
 
+/// The days of a receiver's outage that are compared, and their figures.
+const OUTAGE_DAYS: [u64; 2] = [3, 7];
+const OUTAGE_FIGURES: [&str; 3] = ["Heap, bytes", "Checkpoint, bytes", "Written per day, bytes"];
+
 /// Returns the report, and whether the test has passed.
 pub(crate) fn command(args: &[String]) -> Result<(String, bool), String> {
     let (days, retention) = match args {
@@ -28,13 +34,28 @@ pub(crate) fn command(args: &[String]) -> Result<(String, bool), String> {
         _ => return Err("the only option of soak is --short".into()),
     };
     // Measuring the heap ends a run. The second one repeats the first and continues.
-    let (early, late) = match days.map(|it| measure(it, retention)) {
+    let (mut text, has_passed) = compare("", days, FIGURES, |day| measure(day, retention));
+    let (outage, is_bounded) =
+        compare("A receiver fails", OUTAGE_DAYS, OUTAGE_FIGURES, measure_outage);
+    text += &format!("\n{outage}");
+    Ok((text, has_passed && is_bounded))
+}
+
+/// Returns the table of the figures with some `names` on two days, and whether they agree.
+fn compare<const N: usize>(
+    title: &str,
+    days: [u64; 2],
+    names: [&str; N],
+    measure: impl Fn(u64) -> Result<[u64; N], String>,
+) -> (String, bool) {
+    let (early, late) = match days.map(measure) {
         [Ok(early), Ok(late)] => (early, late),
-        [Err(error), _] | [_, Err(error)] => return Ok((format!("FAILED: {error}\n"), false)),
+        [Err(error), _] | [_, Err(error)] => return (format!("FAILED: {error}\n"), false),
     };
-    let mut text = format!("| | Day {} | Day {} | Change |\n|---|--:|--:|--:|\n", days[0], days[1]);
+    let [first, last] = days;
+    let mut text = format!("| {title} | Day {first} | Day {last} | Change |\n|---|--:|--:|--:|\n");
     let mut has_passed = true;
-    for ((name, early), late) in FIGURES.into_iter().zip(early).zip(late) {
+    for ((name, early), late) in names.into_iter().zip(early).zip(late) {
         let change = 100.0 * (late as f64 / early as f64 - 1.0);
         has_passed &= change.abs() <= CHANGE_MAX;
         text += &format!("| {name} | {early} | {late} | {change:+.1} % |\n");
@@ -42,7 +63,21 @@ pub(crate) fn command(args: &[String]) -> Result<(String, bool), String> {
     if !has_passed {
         text += &format!("FAILED: a figure has changed by more than {CHANGE_MAX} %\n");
     }
-    Ok((text, has_passed))
+    (text, has_passed)
+}
+
+/// Lets a receiver fail for some days, and returns the [`OUTAGE_FIGURES`] of the last one.
+fn measure_outage(days: u64) -> Result<[u64; 3], String> {
+    let mut server = outage::start();
+    let mut before = 0;
+    for day in 1..=days {
+        [before, _] = server.traffic();
+        outage::play_day(&mut server, day);
+    }
+    let [written, _] = server.traffic();
+    let checkpoint = server.world.disk_mut(HostId(0)).read(CHECKPOINT_FILE)?.len() as u64;
+    let heap = server.world.into_nodes().into_iter().map(heap_of).sum();
+    Ok([heap, checkpoint, written - before])
 }
 
 /// Runs for some days, and returns the [`FIGURES`] of the last one.

@@ -61,6 +61,8 @@ pub enum DeliveryPurpose {
     Group,
     /// A notification to a fallback receiver, with alerts that another receiver did not get.
     StandIn,
+    /// A summary of pages whose alerts resolved long ago, or its resolution.
+    OldPages,
     /// A delivery outside the notification log, such as a receiver test.
     Test,
 }
@@ -75,6 +77,8 @@ pub(crate) enum Role {
     Digest,
     /// One attempt for the notifications of several groups that are above a limit.
     Summary,
+    /// One attempt for the old pages of several groups.
+    OldSummary,
     /// The message that somebody has acknowledged alerts.
     Notice,
     /// The message to a person whose shift begins.
@@ -89,13 +93,14 @@ impl Role {
         match purpose {
             DeliveryPurpose::Group => Self::Group,
             DeliveryPurpose::StandIn => Self::Digest,
+            DeliveryPurpose::OldPages => Self::OldSummary,
             DeliveryPurpose::Test => Self::ReceiverTest,
         }
     }
 
     /// Returns whether the delivery sends pages, so that its result enters the notification log.
     pub(crate) const fn carries_pages(self) -> bool {
-        matches!(self, Self::Group | Self::Digest | Self::Summary)
+        matches!(self, Self::Group | Self::Digest | Self::Summary | Self::OldSummary)
     }
 }
 

@@ -791,7 +791,7 @@ impl Engine {
         let is_delivered = matches!(finished.end, End::Delivered(_));
         let was_sent = is_delivered && finished.attempts > 0;
         if was_sent
-            && plan.errand != DeliveryPurpose::StandIn
+            && !matches!(plan.errand, DeliveryPurpose::StandIn | DeliveryPurpose::OldPages)
             && self.state.groups().flush_in_progress(plan.flight).is_none()
         {
             // A reload may have removed the group that would resolve these alerts.
@@ -1400,8 +1400,9 @@ impl Engine {
         if has_won {
             self.report(now, &Observation::EntryMerged(&key, replaced_at));
             self.notifier.on_peer_entry(now.instant, &key, &self.nflog);
+            let Parts { cx, notifier, .. } = self.parts(now);
+            notifier.on_peer_delivery(&cx, &key);
             if is_limited {
-                let Parts { cx, notifier, .. } = self.parts(now);
                 notifier.count_peer_entry(&cx, &key, old.as_ref());
             }
             let entry = self.nflog.get(&key).expect("it has won");

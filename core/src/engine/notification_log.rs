@@ -9,6 +9,7 @@
 mod backlog;
 mod inherit;
 mod ledger;
+mod old_pages;
 mod positions;
 mod refired;
 mod relocate;
@@ -28,6 +29,7 @@ pub(super) use self::{
     backlog::Backlog,
     inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration, keys_like},
     ledger::Cause,
+    old_pages::{OLD_PAGES_MAX, OldPage, OldPages, Origin, Stage, old_pages_key, page_id},
     relocate::MovedPending,
     returned::ReturnedEntries,
 };
@@ -68,6 +70,7 @@ const REVISION_LIFE_MIN: Duration = Duration::from_secs(120);
 pub(super) struct NotificationLog {
     entries: nflog::Log,
     ledger: Ledger,
+    old_pages: OldPages,
     retention: Duration,
     changes: VecDeque<(Key, Change)>,
     swept_until: Timestamp,
@@ -163,6 +166,7 @@ impl NotificationLog {
             foreign_since: BTreeMap::new(),
             entries,
             ledger: Ledger::default(),
+            old_pages: OldPages::default(),
             retention,
             changes: VecDeque::new(),
             swept_until: Timestamp::ZERO,
@@ -225,13 +229,14 @@ impl NotificationLog {
 
     /// Returns the record that is stored for a key.
     pub(super) fn record(&self, key: &Key) -> Entry {
-        codec::encode_stored(self.get(key), self.pending(key), self.retention)
+        let of_entry = || codec::encode_stored(self.get(key), self.pending(key), self.retention);
+        self.old_pages.record(key, self.retention).unwrap_or_else(of_entry)
     }
 
     /// Loads stored records.
     pub(super) fn restore(&mut self, records: Vec<(Key, Entry)>, has_peers: bool) {
         self.entries.load(records, |key, record| {
-            if self.refired.restore(key, &record) {
+            if self.refired.restore(key, &record) || self.old_pages.restore(key, &record) {
                 return None;
             }
             let (entry, pending) = codec::decode_stored(record, has_peers);

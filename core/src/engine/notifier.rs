@@ -17,6 +17,8 @@ mod decide;
 mod facts;
 mod follow;
 mod gates;
+mod old_pages;
+mod old_summary;
 mod reload;
 mod results;
 mod stages;
@@ -42,6 +44,7 @@ use self::{
         limit::Limits,
         messages::{polls::Polls, receipts::PeerReceipts, replies::ReplyReader},
         notices::{acknowledged::Announcements, handoffs::Handoffs, running::Notices},
+        old_summaries::OldSummaries,
         open_table::OpenTable,
         pacing::Pacing,
         phones::Phones,
@@ -58,7 +61,7 @@ use crate::{
     cli::Settings,
     config::Config,
     decision_log::Note,
-    delivery::{Basis, Deliveries, Effect, Failure, Finished, Ids, Progress, Role},
+    delivery::{Basis, Deliveries, Effect, End, Failure, Finished, Ids, Progress, Role},
     id::{AlertId, CallId, DeliveryId, WorkId},
     nflog::{Decision, Key},
     notify::{Attempt, render::TemplateFailure},
@@ -74,6 +77,7 @@ pub(super) struct Notifier {
     open: OpenTable,
     withheld: Withheld,
     fallbacks: Fallbacks,
+    old_summaries: OldSummaries,
     tests: ReceiverTests,
 
     // The gates.
@@ -92,7 +96,7 @@ pub(super) struct Notifier {
     announcements: Announcements,
     handoffs: Handoffs,
     notices: Notices,
-    /// When the earliest of these or a redial is due.
+    /// When the earliest of these, a redial or a review of old pages is due.
     follow_at: Option<Instant>,
 
     reports: VecDeque<Report>,
@@ -127,6 +131,7 @@ impl Notifier {
             open: OpenTable::default(),
             withheld: Withheld::default(),
             fallbacks: Fallbacks::default(),
+            old_summaries: OldSummaries::default(),
             tests: ReceiverTests::new(external_url.clone()),
             settle: Settle::new(now.instant),
             throttles: Throttles::default(),
@@ -195,6 +200,7 @@ impl Notifier {
         match role {
             Role::Group | Role::Digest => self.decide(cx, id),
             Role::Summary => self.decide_summary(cx, id),
+            Role::OldSummary => self.decide_old_summary(cx, id),
             Role::Notice | Role::Handoff => {
                 self.notices.decide(cx, &mut self.deliveries, id, self.is_stopping);
             }
@@ -209,6 +215,7 @@ impl Notifier {
         match role {
             Role::Group | Role::Digest => self.on_failed_attempt(cx, id, failure),
             Role::Summary => self.on_failed_summary_attempt(cx, id, failure),
+            Role::OldSummary => self.on_failed_old_summary_attempt(cx, id, failure),
             Role::Notice | Role::Handoff => self.notices.on_failed_attempt(id, failure),
             Role::Poll | Role::ReceiverTest => {}
         }
@@ -216,8 +223,13 @@ impl Notifier {
 
     #[inline]
     fn on_finished(&mut self, cx: &mut Context<'_>, role: Role, finished: Box<Finished>) -> Report {
+        let was_accepted = matches!(finished.end, End::Delivered(_)) && finished.attempts > 0;
+        if was_accepted && !self.old_summaries.is_empty() {
+            self.on_integration_works(cx, &finished.plan.log_key);
+        }
         match role {
             Role::Group | Role::Digest => self.finish(cx, &finished),
+            Role::OldSummary => self.finish_old_summary(cx, &finished),
             Role::Summary => self.finish_summary(cx, &finished),
             Role::Notice | Role::Handoff => self.notices.on_finished(cx, &finished),
             Role::Poll => unreachable!("a poll ends with `Progress::Polled`"),
@@ -264,6 +276,7 @@ impl Notifier {
         let now = cx.state.now;
         self.phones.sweep(now, &self.deliveries);
         self.summaries.sweep(now.instant);
+        self.old_summaries.sweep(|key| cx.state.config.integration(key).is_some());
         self.limits.sweep(cx);
         self.open.retain_failed(|key| cx.state.config.receiver(&key.receiver).is_some());
         self.leases.sweep(now.instant, |key| {
@@ -274,7 +287,8 @@ impl Notifier {
     /// Begins a shutdown. Every delivery that has failed or waits for this member's turn is sent at
     /// once, since the next process may not have this disk. From now on one that fails or has to
     /// wait ends, so that the restart is not delayed; its alerts stay pending. Poll afterwards.
-    pub(super) fn stop(&mut self, now: Instant) {
+    pub(super) fn stop(&mut self, cx: &mut Context<'_>) {
+        let now = cx.state.now.instant;
         self.is_stopping = true;
         for id in Vec::from_iter(self.deliveries.ids()) {
             match self.deliveries.role(id) {
@@ -283,10 +297,12 @@ impl Notifier {
                     self.open[id].failed_at = None;
                     self.deliveries.decide_now(id);
                 }
-                Some(Role::Summary) => self.deliveries.decide_now(id),
+                Some(Role::Summary | Role::OldSummary) => self.deliveries.decide_now(id),
                 _ => {}
             }
         }
+        self.retry_old_pages(cx);
+        self.send_old_pages(cx);
         self.polls.stop(now, &mut self.deliveries);
         let calls = self.tests.abandon_polls();
         self.report_tests(calls);

@@ -3,7 +3,7 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::state::Downtime;
+use super::{notification_log::OldPages, state::Downtime};
 use crate::{
     config::Config,
     cow::{Snapshot, Sorted},
@@ -24,6 +24,7 @@ pub struct Checkpoint {
     /// The state other than group timers and pending notifications.
     pub(super) image: Image,
     pub(super) pending: Sorted<Key, Pending>,
+    pub(super) old_pages: OldPages,
     pub(super) retention: Duration,
     pub(super) records: OnCallSnapshot,
     pub(super) groups: Snapshot<Group>,
@@ -34,7 +35,7 @@ pub struct Checkpoint {
 impl Checkpoint {
     /// Encodes the file.
     pub fn encode(self) -> Vec<u8> {
-        let Self { image, pending, retention, records, groups, config, now } = self;
+        let Self { image, pending, old_pages, retention, records, groups, config, now } = self;
         let mut states = Vec::with_capacity(image.groups.len() + groups.len());
         states.extend(&image.groups);
         states.extend(Downtime::own_ends(&image.alerts));
@@ -42,9 +43,10 @@ impl Checkpoint {
         let pending = pending.iter().map(|(key, pending)| {
             (key.clone(), codec::encode_stored(image.nflog.notified(key), Some(pending), retention))
         });
-        let mut encoded: Vec<_> = records.encode().chain(pending).collect();
+        let mut encoded: Vec<_> =
+            records.encode().chain(pending).chain(old_pages.encode(retention)).collect();
         encoded.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
-        // On-call records and pending notifications are stored in the format of log entries, but
+        // On-call records, pending notifications and old pages have the format of log entries, but
         // are not in `image.nflog`. So they go into `Image::intents`, whose entries are written in
         // addition to the log's and replace those with the same key. `Intent::Doubted` is only the
         // wrapper for an encoded entry here: it marks no alert as unconfirmed.

@@ -133,12 +133,6 @@ impl Groups {
         self.start_at = Instant::from_nanos(u64::MAX);
     }
 
-    /// Keeps the resolved alerts of a flush in their group, for example because a delivery was left
-    /// to a peer.
-    pub fn hold(&mut self, id: FlushId) {
-        self.keep_resolved(id, KeepResolved::LeftToPeer);
-    }
-
     /// Keeps the resolved alerts of a flush in their group, if the flush is still in progress.
     pub(crate) fn keep_resolved(&mut self, id: FlushId, reason: KeepResolved) {
         if let Some(flush) = self.in_progress.get_mut(&id) {

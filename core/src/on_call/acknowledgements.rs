@@ -130,7 +130,7 @@ impl Acknowledgements {
         })
     }
 
-    pub(super) fn naming(&self, hash: u64) -> impl Iterator<Item = &Arc<Acknowledgement>> {
+    pub(crate) fn naming(&self, hash: u64) -> impl Iterator<Item = &Arc<Acknowledgement>> {
         self.by_alert.get(&hash).into_iter().flatten().filter_map(|id| self.by_id.get(id))
     }
 

@@ -34,12 +34,15 @@ pub(super) fn is_expired(key: &nflog::Key, entry: &nflog::Entry, at: Timestamp) 
 }
 
 /// Returns the alerts whose resolution matters to a log record: those that are pending, that a
-/// receiver may consider firing, or that are acknowledged or escalating.
+/// receiver may consider firing, that are acknowledged or escalating, or whose receipt may fail.
 pub(super) fn needed_alerts(key: &nflog::Key, entry: &nflog::Entry) -> Vec<u64> {
     if let Some(id) = Id::decode(key) {
         return match (Record::decode(&id, entry).content, id) {
             (Content::Acknowledgement(it), _) => it.alerts.to_vec(),
             (Content::Count(it), Id::Count(hash, _)) if it.since.is_some() => Vec::from([hash]),
+            (Content::Message(Some(message)), _) if message.awaits_receipt() => {
+                message.alerts.iter().map(|(hash, _)| *hash).collect()
+            }
             _ => Vec::new(),
         };
     }

@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     alert::Alert,
+    digest_key::OLD_PAGE_RECORD_PREFIX,
     event::{Event, Part},
     nflog, silence,
     wire::mesh,
@@ -83,12 +84,15 @@ pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
         let expires_at = silence.ends_at + retention;
         silence::wire::to_wire(silence, expires_at).encode(&mut silences);
     }
-    for (key, entry) in &saved.nflog {
+    // Alertmanager would gossip the records of old pages, which are local.
+    let is_shared = |key: &nflog::Key| !key.group_key.starts_with(OLD_PAGE_RECORD_PREFIX);
+    let shared = saved.nflog.iter().filter(|(key, _)| is_shared(key));
+    for (key, entry) in shared.clone() {
         nflog::wire::to_wire(key, entry).encode(&mut entries);
     }
     [
         (Part::Silences, SILENCES, saved.silences.len() as u64, silences),
-        (Part::Nflog, NFLOG, saved.nflog.len() as u64, entries),
+        (Part::Nflog, NFLOG, shared.count() as u64, entries),
     ]
 }
 

@@ -6,11 +6,11 @@ use super::{
     Allowance, Findings, calls,
     findings::{describe, first},
     limit::is_follow_up,
+    old_pages,
 };
 use crate::{
     facts::{Bounds, Facts, NEVER, State},
     rules,
-    run::LoggedError,
     schedule::{Attempt, Layout, Medium, OutageKind, Response, Role, Span},
 };
 
@@ -118,6 +118,26 @@ impl<'a> Path<'a> {
 
     /// Returns why an alert may have stopped being pending during a period (rules 1 and 6).
     pub(super) fn withdrawal(&self, waiting: Span) -> Option<Allowance> {
+        self.withdrawal_in_group(waiting).or_else(|| {
+            let old_at = Some(self.old_at(waiting.from)).filter(|at| *at < waiting.until)?;
+            old_pages::waiver(self, waiting.from, old_at)
+        })
+    }
+
+    /// Returns the earliest time at which a page that is pending `since` a time is old (rule 1).
+    pub(super) fn old_at(&self, since: f64) -> f64 {
+        let firing = &self.state.firing;
+        let valid = firing.valid.must.last(since).map_or(since, |it| it.until);
+        // A resolution can be posted long after the end.
+        let mut later = firing.posts.iter().filter(|it| it.at > valid);
+        let ends = [firing.last_post(valid), later.next()].into_iter().flatten();
+        ends.filter(|it| !it.fires()).fold(valid, |at, it| at.min(it.times.until))
+            + self.facts.flush_timeout()
+            + rules::PENDING_GRACE
+    }
+
+    /// As [`withdrawal`](Self::withdrawal), except that the page does not become old.
+    pub(super) fn withdrawal_in_group(&self, waiting: Span) -> Option<Allowance> {
         let Self { facts, webhook, alert, member, state } = *self;
         let valid = state.firing.valid.must.last(waiting.from).map_or(waiting.from, |it| it.until);
         let role = facts.role(webhook);
@@ -180,17 +200,6 @@ impl<'a> Path<'a> {
                     it.may.overlaps(waiting) && !it.must.covers(waiting) && it.may.next(0.0) < valid
                 })
         };
-        // A resolution can be posted long after the end.
-        let mut later = state.firing.posts.iter().filter(|it| it.at > valid);
-        let ends = [state.firing.last_post(valid), later.next()].into_iter().flatten();
-        let gives_up = ends.filter(|it| !it.fires()).fold(valid, |at, it| at.min(it.times.until))
-            + facts.flush_timeout()
-            + rules::PENDING_GRACE;
-        let is_abandoned = facts.run.errors.iter().any(|(at, by, error)| {
-            matches!(error, LoggedError::Abandoned)
-                && *by == member
-                && at + 2.0 * facts.cluster.skew + rules::RUNNING_PRECISION > gives_up
-        });
         first([
             (Allowance::Muted, state.muted.may.overlaps(waiting)),
             (
@@ -212,7 +221,6 @@ impl<'a> Path<'a> {
                             || facts.next_firing(it, alert, waiting.from) < waiting.until
                     }),
             ),
-            (Allowance::Abandoned, gives_up < waiting.until && is_abandoned),
             (Allowance::PeerOverride, facts.attempts(webhook, alert).any(overrides)),
             (Allowance::PeerOverride, has_ended_count),
             (Allowance::PeerOverride, (0..facts.schedule.members).any(has_ended_at)),
@@ -333,7 +341,10 @@ impl<'a> Path<'a> {
             waits.push((allowance, wait));
         }
         let (mut in_flight, mut asked) = (Vec::<f64>::new(), due);
-        for it in facts.run.attempts.iter().filter(|it| it.webhook == webhook) {
+        let all = facts.run.attempts.iter().chain(&facts.run.old_summaries);
+        let mut all = Vec::from_iter(all.filter(|it| it.webhook == webhook));
+        all.sort_by(|one, other| one.at.total_cmp(&other.at));
+        for it in all {
             if !it.response.is_success() {
                 // The wait for the phone starts again with each retry.
                 asked = asked.max(facts.finished(it) + rules::RETRY_INTERVAL_MAX);
@@ -348,7 +359,7 @@ impl<'a> Path<'a> {
                     ),
                 ));
             }
-            if it.is_summary {
+            if it.is_summary && !it.is_old {
                 // The summaries of peers delay an alert for one interval in all, or for two if a
                 // peer sends a part of its group. A reload that regroups it starts the wait again.
                 let regrouped = facts.regrouping(webhook).last(it.at + rules::SUMMARY_INTERVAL);

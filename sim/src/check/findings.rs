@@ -65,8 +65,8 @@ pub enum Allowance {
     GroupFiring,
     /// The alert fired again or resolved before the deadline.
     Superseded,
-    /// The alert had been resolved for longer than it stays pending, and the member logged that.
-    Abandoned,
+    /// The page had become old, and its summary or a fallback receiver delivered it in time.
+    OldPage,
     /// A peer's newer log entry overrode the alert.
     PeerOverride,
     /// A reload changed the group or the integration.

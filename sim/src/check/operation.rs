@@ -12,7 +12,11 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         let is_explained = match error {
             LoggedError::Notification | LoggedError::Abandoned => {
                 !cluster.running[*member].minus(&cluster.reloading[*member]).covers(past)
-                    || run.attempts.iter().any(|it| past.contains(it.at) && !facts.is_confirmed(it))
+                    || run
+                        .attempts
+                        .iter()
+                        .chain(&run.old_summaries)
+                        .any(|it| past.contains(it.at) && !facts.is_confirmed(it))
             }
             // A write that a pause interrupts looks like a disk that hangs.
             LoggedError::Disk

@@ -1,7 +1,9 @@
 //! Receipts: the page in a lost SMS or an unanswered call is sent again, the SMS once per flush.
-//! `duplicates` checks that no other is.
+//! That of an alert which has resolved gets one more attempt. `duplicates` checks that no other is.
 
-use super::{Allowance, Findings, calls, deadline::Path, limit::is_follow_up};
+use super::{
+    Allowance, Findings, calls, deadline::Path, limit::is_follow_up, old_pages::is_behind,
+};
 use crate::{
     facts::Facts,
     rules,
@@ -36,13 +38,49 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                     && (role.is_routed()
                         || facts.duties(role, member).iter().any(|it| it.shifts.must.covers(span)))
             });
-            if is_wanted {
+            if !is_wanted {
+                last_attempt(facts, it, alert, span, found);
+            } else {
                 let path = Path::new(facts, it.webhook, alert, it.member);
                 let holds = facts.next_firing(it.webhook, alert, it.at + 0.001) <= span.until
                     || found.excuses(path.regains_old_entry(span).then_some(Allowance::Reload));
                 found.require(facts, "receipts: a lost page is sent again", (it, alert), holds);
             }
         }
+    }
+}
+
+/// Requires one more attempt within a calm `span` if the first message about an alert is
+/// lost and the alert then stays resolved.
+fn last_attempt(facts: &Facts<'_>, lost: &Attempt, alert: usize, span: Span, found: &mut Findings) {
+    let role = facts.role(lost.webhook);
+    let is_wanted = facts.states[alert].iter().enumerate().all(|(member, state)| {
+        state.firing.valid.must.overlaps(facts.decided(lost))
+            && !state.firing.kept.may.contains(span.until)
+            && !state.muted.may.overlaps(span)
+            && !state.acknowledged.may.overlaps(span)
+            && !state.warming.may.overlaps(span)
+            && facts.configured(lost.webhook, member).must.covers(span)
+            && !facts.cluster.reloading[member].overlaps(span)
+            && (role.is_routed() || facts.on_duty(role, member).must.covers(span))
+    });
+    let is_first = facts.previous(lost, alert).is_none_or(|earlier| !earlier.fires(alert));
+    if is_wanted && is_first {
+        let webhooks = (0..facts.schedule.webhooks.len())
+            .filter(|other| *other == lost.webhook || is_behind(facts.role(*other), role));
+        let next_at = |webhook| {
+            let from = if webhook == lost.webhook { lost.at + 0.001 } else { 0.0 };
+            facts
+                .next_firing(webhook, alert, from)
+                .min(facts.next_old_summary(webhook, alert, from))
+        };
+        let holds = webhooks.map(next_at).any(|at| at <= span.until);
+        found.require(
+            facts,
+            "receipts: a lost page that has resolved gets one more attempt",
+            (lost, alert),
+            holds,
+        );
     }
 }
 

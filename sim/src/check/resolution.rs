@@ -216,6 +216,8 @@ fn short_alerts(path: &Path<'_>, found: &mut Findings) {
                             .overlaps(it.widened(facts.tick(), 0.0)),
                     ),
                     (Allowance::Reload, is_regrouped),
+                    // It was never pending, so it has no old page (rule 9).
+                    (Allowance::Superseded, path.old_at(it.from) < it.until),
                     // A peer's later notification stands for all that ended before it.
                     (
                         Allowance::PeerOverride,

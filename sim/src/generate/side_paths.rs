@@ -23,8 +23,9 @@ struct Drawing<'a> {
     active: f64,
 }
 
-/// Adds the side paths. `rota` is the probability of an on-call schedule.
-pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedule {
+/// Adds the side paths. `rota` is the probability of an on-call schedule, and `hours` that of an
+/// outage of hours.
+pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64, hours: f64) -> Schedule {
     let may_fail = |kind| f64::from(u8::from(bounds.faults.contains(&kind)));
     let draws: [(f64, Draw); 15] = [
         (rota, |it| it.rota()),
@@ -49,6 +50,11 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedul
         if rng.happens(odds) {
             draw(&mut Drawing { schedule: &mut schedule, rng, active });
         }
+    }
+    // It lengthens the run, and the others place their events relative to its end.
+    let mut rng = SimRng::new(schedule.seed, 4821);
+    if rng.happens(hours * may_fail(FaultKind::Receivers)) {
+        Drawing { schedule: &mut schedule, rng, active }.outage_of_hours();
     }
     schedule
 }
@@ -259,12 +265,26 @@ impl Drawing<'_> {
         }
     }
 
-    /// Lets the first webhook fail for longer than a resolved alert stays pending.
+    /// Lets the first webhook fail until the pages of resolved alerts are old.
     fn long_outage(&mut self) {
         let interval = self.schedule.settings.group_interval;
         let span = self.period(&[rules::PENDING_GRACE + interval + 300.0]);
         self.schedule.webhooks[0].faults.push(Fault::new(span, Response::status(500)));
         self.schedule.end = self.schedule.end.max(span.until + interval + 200.0);
+    }
+
+    /// Lets all integrations of a receiver fail for hours, and leaves time for their summaries.
+    fn outage_of_hours(&mut self) {
+        let span = self.period(&[3600.0, 7200.0, 10_800.0]);
+        let any = self.below(self.schedule.webhooks.len());
+        let role = self.schedule.webhooks[if self.rng.happens(0.5) { 0 } else { any }].role;
+        let responses = [Response::Refused, Response::status(401), Response::status(500)];
+        let fault = Fault::new(span, *self.rng.pick(&responses));
+        let own = self.schedule.webhooks.iter_mut().filter(|webhook| webhook.role == role);
+        own.for_each(|webhook| webhook.faults.push(fault.clone()));
+        let interval = self.schedule.settings.group_interval;
+        let summaries = rules::OLD_SUMMARY_WAIT_MAX + 2.0 * interval + 900.0;
+        self.schedule.end = self.schedule.end.max(span.until + summaries);
     }
 
     /// Restarts a member again and again, mostly before its warm-up is over.

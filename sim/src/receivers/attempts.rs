@@ -126,6 +126,8 @@ impl AttemptLog {
                 // a response.
                 let is_busy =
                     schedule.webhooks[webhook].medium == Medium::Call && rings_until.is_none();
+                let is_old = body["isOld"] == true
+                    || notification::text(&body["groupKey"]).starts_with("{}/old_pages:");
                 Some(Attempt {
                     rings_until,
                     is_lost,
@@ -142,7 +144,8 @@ impl AttemptLog {
                     reason: notification::text(&body["notification_reason"]),
                     status: notification::text(&body["status"]),
                     is_regrouped: body["groupLabels"]["instance"].is_string(),
-                    is_summary: body["isSummary"] == true,
+                    is_summary: body["isSummary"] == true || is_old,
+                    is_old,
                 })
             },
         );

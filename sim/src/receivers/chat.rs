@@ -7,7 +7,8 @@ const MESSAGE: &str = concat!(
     r#"{"alerts":[{{ range $i, $_ := .Alerts }}{{ if $i }},{{ end }}"#,
     r#"{"status":"{{ .Status }}","labels":{{ toJson .Labels }}}{{ end }}],"#,
     r#""status":"{{ .Status }}","groupLabels":{{ toJson .GroupLabels }},"#,
-    r#""notification_reason":"{{ .NotificationReason }}","isSummary":{{ .IsSummary }}}"#,
+    r#""notification_reason":"{{ .NotificationReason }}","isSummary":{{ .IsSummary }},"#,
+    r#""isOld":{{ ne .PastPeriod "" }}}"#,
 );
 
 /// Returns an element of `slack_configs` whose requests the receivers record like a webhook's.

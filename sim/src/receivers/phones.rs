@@ -16,7 +16,8 @@ use crate::{
 
 /// The text of every message: the status, the reason, whether it is a summary, the alerts and the
 /// reply code.
-const MESSAGE: &str = "={{ .Status }}={{ .NotificationReason }}={{ .IsSummary }}=\
+const MESSAGE: &str = "={{ .Status }}={{ .NotificationReason }}=\
+    {{ if .PastPeriod }}old{{ else }}{{ .IsSummary }}{{ end }}=\
     {{ range .Alerts }}{{ .Status }}/{{ .Labels.alertname }}/{{ .Labels.instance }},{{ end }}=\
     {{ .ReplyCode }}";
 
@@ -134,6 +135,7 @@ pub(super) fn as_webhook(exchange: &Exchange) -> Option<Exchange> {
         "status": status,
         "notification_reason": reason,
         "isSummary": is_summary == "true",
+        "isOld": is_summary == "old",
     });
     let mut converted = exchange.clone();
     converted.url = Secret::new(format!("http://pager/{webhook}"));

@@ -67,7 +67,7 @@ impl Run<'_> {
             lines.push((*at, format!("m{member} reads a reply of {from}, for {alerts}")));
         }
         let mut last = BTreeMap::new();
-        for (index, it) in self.attempts.iter().enumerate() {
+        for (index, it) in self.attempts.iter().chain(&self.old_summaries).enumerate() {
             let text = self.describe(it);
             let before = last.insert((it.member, it.webhook, it.group), text.clone());
             if it.response.is_success() || before.as_ref() != Some(&text) {
@@ -93,7 +93,11 @@ impl Run<'_> {
             "m{member} notifies {}: {}{} ({reason}), {}",
             integration(self.schedule, *webhook),
             list(alerts.map(|(alerts, status)| format!("{} {status}", self.labels(alerts)))),
-            if attempt.is_summary { " in a summary" } else { "" },
+            match (attempt.is_old, attempt.is_summary) {
+                (true, _) => " in a summary of old pages",
+                (false, true) => " in a summary",
+                (false, false) => "",
+            },
             response(attempt.response),
         );
         text.extend(attempt.rings_until.map(|at| match at.is_finite() {

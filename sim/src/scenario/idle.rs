@@ -10,6 +10,10 @@ use campana_core::{
 const HORIZON: Duration = Duration::from_secs(366 * 86_400);
 /// An alert that ends later than this is one that the test never resolves.
 const ENDLESS: Duration = Duration::from_secs(5 * 366 * 86_400);
+/// No page is old before this age.
+const PAGE_AGE_MIN: Duration = Duration::from_mins(15);
+/// The longest wait between two attempts of a summary of old pages.
+const SUMMARY_WAIT_MAX: Duration = Duration::from_hours(1);
 /// The resolution of time intervals.
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -55,7 +59,11 @@ pub(super) fn next_wait(view: &View) -> Result<Option<Wait>, String> {
             route.mute_time_intervals.is_empty() && route.active_time_intervals.is_empty();
         Some(if unmuted == flush { flush } else { unmuted + route.group_interval })
     });
-    let Some(last) = flushes.max() else { return Ok(None) };
+    // The summary of old pages has no group. Its next attempt is at most an hour away.
+    let pending_since = view.health.values().filter_map(|health| health.oldest).min();
+    let may_have_old_pages = pending_since.is_some_and(|since| now.since(since) > PAGE_AGE_MIN);
+    let summary = may_have_old_pages.then(|| now + SUMMARY_WAIT_MAX);
+    let Some(last) = flushes.chain(summary).max() else { return Ok(None) };
     let duration = last.since(now) + pending::delivery_time(&view.config);
     Ok(Some(Wait { duration, is_unmuted }))
 }

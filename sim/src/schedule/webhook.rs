@@ -133,6 +133,8 @@ pub struct Attempt {
     pub is_regrouped: bool,
     /// Whether this is one group's part of a summary.
     pub is_summary: bool,
+    /// Whether that is a summary of old pages, or its resolution.
+    pub is_old: bool,
     /// Until when the message rang or the call lasted, if it did.
     pub rings_until: Option<f64>,
     /// Whether it was accepted, and then got a failed receipt.

@@ -11,8 +11,8 @@ use campana_sim::{
     play::play,
     run::{LoggedError, Run},
     schedule::{
-        Alert, ClockError, Cut, Fault, Outage, OutageKind, Partition, Response, Role, Schedule,
-        Selector, Sender, Silence, Span, Webhook,
+        Alert, Attempt, ClockError, Cut, Fault, Outage, OutageKind, Partition, Response, Role,
+        Schedule, Selector, Sender, Silence, Span, Webhook,
     },
     shrink::shrink,
 };
@@ -226,6 +226,33 @@ fn a_falsified_run_violates_its_invariant() {
         assert_eq!(check(&run).violations, []);
         falsify(&mut run);
         assert!(check(&run).violations.iter().any(|it| it.name.starts_with(name)), "{name}");
+    }
+}
+
+#[test]
+fn a_falsified_summary_of_old_pages_violates_its_invariant() {
+    type Falsify = fn(&mut Vec<Attempt>);
+    let falsifications: [(&str, Falsify); 5] = [
+        ("delivery", Vec::clear),
+        ("delivery", |sent| sent.iter_mut().for_each(|late| late.at += 4000.0)),
+        ("resolution: it follows", |sent| sent.truncate(1)),
+        ("memory: only an old", |sent| sent.iter_mut().for_each(|early| early.at = 600.0)),
+        ("duplicates: an old", |sent| {
+            sent.extend_from_within(..);
+            sent[2..].iter_mut().for_each(|again| again.at += 100.0);
+        }),
+    ];
+    let mut schedule = incident(1, 1);
+    let outage = Fault::new(Span::new(0.0, 2400.0), Response::status(500));
+    schedule.webhooks[0].faults.push(outage);
+    schedule.end = 6000.0;
+    let mut honest = play(&schedule).expect("it can be played");
+    honest.old_summaries.retain(|sent| sent.response.is_success());
+    assert_eq!(check(&honest).violations, []);
+    for (name, falsify) in falsifications {
+        let mut run = honest.clone();
+        falsify(&mut run.old_summaries);
+        assert!(check(&run).violations.iter().any(|found| found.name.starts_with(name)), "{name}");
     }
 }
 

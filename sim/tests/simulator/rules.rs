@@ -19,6 +19,7 @@ mod manual;
 mod messages;
 mod missed_calls;
 mod networks;
+mod old_pages;
 mod owed;
 mod polls;
 mod pushover;

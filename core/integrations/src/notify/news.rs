@@ -31,6 +31,8 @@ pub struct News {
     pub request: Option<(Timestamp, Arc<str>, Arc<str>)>,
     /// The hash of each acknowledged firing alert with the author, in ascending order.
     pub acknowledged: Vec<(u64, Arc<str>)>,
+    /// In a summary of old pages and its resolution, when their alerts fired.
+    pub past_period: Option<Arc<str>>,
     /// The code with which an SMS reply acknowledges the firing alerts.
     pub reply_code: Option<Arc<str>>,
     /// Who is on call, if the group notifies a schedule.
@@ -48,7 +50,7 @@ pub enum NewsKind {
     Ordinary,
     /// A notice that somebody has acknowledged the alerts.
     Acknowledgement,
-    /// A summary of the notifications above a receiver's limit.
+    /// A summary of the notifications above a receiver's limit, or of old pages.
     StormSummary,
     /// A notice that the shift of the recipient has begun.
     Handoff,
@@ -111,6 +113,7 @@ impl News {
         (changes.step, changes.unacknowledged_for) = (self.step, self.unacknowledged_for);
         changes.request = self.request.clone().map(|(_, author, comment)| (author, comment));
         changes.is_summary = self.kind == NewsKind::StormSummary;
+        changes.past_period.clone_from(&self.past_period);
         changes.duty.clone_from(&self.duty);
         changes.reply_code.clone_from(&self.reply_code);
         changes

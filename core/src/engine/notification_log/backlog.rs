@@ -9,6 +9,8 @@
 //! [`Backlog`] reads the three as one. `NotificationLog::apply` in `ledger.rs` changes them. The
 //! last two also change with their entry: by a delivery, a peer's entry or a move.
 //!
+//! The page of an alert that resolved long ago leaves these tables for `old_pages.rs`.
+//!
 //! An entry's unconfirmed alerts only say what the receiver may believe. A failed receipt is
 //! entered into these tables, and the notifier's state of phones only decides when they are tried
 //! again.

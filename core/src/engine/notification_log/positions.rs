@@ -117,6 +117,7 @@ impl NotificationLog {
         if changes.taken.is_empty() {
             return;
         }
+        self.move_old_pages(|key| Vec::from_iter(changes.destination(key)));
         let moves: Vec<_> = self
             .all_pending()
             .filter_map(|(from, pending)| {

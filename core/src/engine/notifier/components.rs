@@ -6,6 +6,7 @@ pub(crate) mod lease;
 pub(crate) mod limit;
 pub(crate) mod messages;
 pub(crate) mod notices;
+pub(crate) mod old_summaries;
 pub(crate) mod open_table;
 pub(crate) mod pacing;
 pub(crate) mod phones;

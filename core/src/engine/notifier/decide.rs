@@ -28,13 +28,13 @@ use crate::{
     delivery::{Basis, Plan},
     engine::{
         context::Context,
-        notification_log::{Abandoned, Backlog, Cause, integration_data},
+        notification_log::{Backlog, Cause, integration_data},
         on_call,
     },
     group::KeepResolved,
     id::{DeliveryId, GroupId},
     nflog::{Decision, Reason, SkipReason, hashes::has, notified::Deferred},
-    notify::{Integration, NotificationAlert},
+    notify::Integration,
 };
 
 // The decision.
@@ -80,7 +80,7 @@ impl Notifier {
             cx.log.apply(now, &plan.log_key, Cause::Followed(open.follow_up()));
         }
         let is_retry = open.failed_at.is_some();
-        if let Some(decision) = self.act(cx, id, &plan, draft, verdict, basis) {
+        if let Some(decision) = self.act(cx, id, draft, verdict, basis) {
             self.deliveries.set_retry(id, is_retry);
             self.decided = Some(Decided { id, basis, decision, data });
         }
@@ -184,9 +184,8 @@ impl Notifier {
     #[inline]
     fn act(
         &mut self,
-        cx: &mut Context<'_>,
+        cx: &Context<'_>,
         id: DeliveryId,
-        plan: &Plan,
         draft: Option<&Draft>,
         verdict: Verdict,
         basis: Basis,
@@ -214,8 +213,8 @@ impl Notifier {
             Wait::RateLimit | Wait::EndpointDown | Wait::Call => {
                 self.deliveries.cancel(now.instant, id);
             }
+            // The next start returns the resolved alerts that a receiver lacks to their groups.
             Wait::ClusterSync | Wait::PeerPosition | Wait::PeerLease => {
-                cx.state.groups.keep_resolved(plan.flight, KeepResolved::LeftToPeer);
                 return Some(Decision::Skip(SkipReason::ClaimedByPeer));
             }
         }
@@ -340,10 +339,6 @@ impl Notifier {
         if draft.pending.iter().any(|hash| !has(pending, *hash)) {
             // The next attempt is the first for the new alerts.
             self.open[id].failed_at = None;
-            if draft.exhausted > 0 && draft.exhausted == pending.len() {
-                // The earlier pages have ended, and the new ones must not inherit their age.
-                cx.log.apply(now.wall, &plan.log_key, Cause::Decided(Arc::default()));
-            }
         }
         if has_deferred {
             recipients::revise(cx, plan, &duties, &mut draft);
@@ -352,15 +347,12 @@ impl Notifier {
         if let Some(reason) = draft.keeps_resolved {
             cx.state.groups.keep_resolved(plan.flight, reason);
         }
-        if let Some(group) = group
-            && duties.is_off_duty
-            && draft.has_revived
-        {
-            self.hand_over(cx, group, plan, &mut draft);
+        if draft.has_revived {
+            self.hand_over(cx, group, &duties, plan, &mut draft);
         }
         self.schedule_held_back(cx, group, plan, &draft);
-        if !draft.expired.is_empty() {
-            self.abandon(plan, core::mem::take(&mut draft.expired));
+        if !draft.aged.is_empty() {
+            self.on_aged(cx, plan, core::mem::take(&mut draft.aged), &[]);
         }
         draft
     }
@@ -408,13 +400,27 @@ impl Notifier {
     fn hand_over(
         &mut self,
         cx: &mut Context<'_>,
-        group: GroupId,
+        group: Option<GroupId>,
+        duties: &Duties,
         plan: &mut Plan,
         draft: &mut Draft,
     ) {
-        if !withdraw::hand_over(cx, group, &plan.log_key, &draft.pending) {
+        let key = &plan.log_key;
+        let Some(since) = cx.log.pending(key).map(|pending| pending.since) else { return };
+        let successors = match group.and_then(|group| cx.state.groups.get(group)) {
+            Some(group) if duties.is_off_duty => {
+                let source = &cx.state.config.tree.route(group.route).receiver;
+                due::successor_keys(cx, source, key, since)
+            }
+            None if self.fallbacks.is_off_duty(cx, key) => {
+                self.fallbacks.successor_keys(cx, key).unwrap_or_default()
+            }
+            Some(_) | None => Vec::new(),
+        };
+        if successors.is_empty() {
             return;
         }
+        withdraw::hand_over(cx, &successors, &draft.pending, since);
         let moved = core::mem::take(&mut draft.pending);
         // The fallbacks of that person need not get them either.
         let mut digests = self.fallbacks.used_keys(cx);
@@ -424,7 +430,10 @@ impl Notifier {
         }
         draft::change(plan, &moved, &[]);
         draft.has_revived = false;
-        cx.state.groups.schedule_flush(group, cx.state.now.instant);
+        match group {
+            Some(group) => cx.state.groups.schedule_flush(group, cx.state.now.instant),
+            None => self.fallbacks.hasten(cx.state.now.instant, &plan.log_key),
+        }
     }
 
     /// Selects the recipients of the next attempt if some are deferred, and adapts the plan to
@@ -437,8 +446,9 @@ impl Notifier {
         plan: &mut Plan,
         draft: &Draft,
     ) -> Option<Audience> {
-        let expired = recipients::expire(cx, plan, self.page_life(cx, plan));
-        self.abandon(plan, expired);
+        for (recipient, alerts) in recipients::take_aged(cx, plan, self.page_life(cx, plan)) {
+            self.on_aged(cx, plan, alerts, &[recipient]);
+        }
 
         let open = &self.open[id];
         let entry = cx.log.get(&plan.log_key)?;
@@ -462,16 +472,8 @@ impl Notifier {
         Some(audience)
     }
 
-    fn page_life(&self, cx: &Context<'_>, plan: &Plan) -> Duration {
+    pub(super) fn page_life(&self, cx: &Context<'_>, plan: &Plan) -> Duration {
         page_life(cx.state.config, plan, self.lead(cx))
-    }
-
-    fn abandon(&mut self, plan: &Plan, alerts: Vec<NotificationAlert>) {
-        if !alerts.is_empty() {
-            let reason = "resolved, and still undelivered 15 minutes after its last flush";
-            let abandoned = Abandoned { key: plan.log_key.clone(), alerts: alerts.into(), reason };
-            self.reports.push_back(Report::Abandoned(Box::new(abandoned)));
-        }
     }
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod lease_message;
 pub(crate) mod limit_marks;
 pub(crate) mod messages;
 pub(crate) mod missed;
+pub(crate) mod old_pages;
 pub(crate) mod open;
 pub(crate) mod page;
 pub(crate) mod peer_log;

@@ -28,6 +28,7 @@ use crate::{
     client::Outcome,
     config::Config,
     delivery::{Ids, Plan, Polled, Role, SentMessage},
+    digest_key::OLD_PAGES_KEY,
     engine::{
         context::Context,
         sender::{has_origin, sender_of},
@@ -54,8 +55,8 @@ impl Notifier {
         self.follow_at.is_some_and(|at| at <= now) && !self.is_stopping
     }
 
-    /// Applies the receipts of peers, and starts the redials, notices and polls that are due. Poll
-    /// afterwards.
+    /// Applies the receipts of peers, and starts the summaries of old pages, redials, notices and
+    /// polls that are due. Poll afterwards.
     #[cold]
     pub(in crate::engine) fn follow(&mut self, cx: &mut Context<'_>, ids: &mut Ids) {
         let now = cx.state.now.instant;
@@ -64,6 +65,7 @@ impl Notifier {
             self.on_receipts(cx, receipts.change());
         }
         self.replies.close_acknowledged(cx);
+        self.send_old_pages(cx);
 
         for integration in self.phones.take_due_redials(cx, self.lead(cx)) {
             self.submit_unanswered(cx, &integration);
@@ -93,6 +95,7 @@ impl Notifier {
 
     /// Continues with the restored records.
     pub(in crate::engine) fn resume_following(&mut self, cx: &Context<'_>) {
+        self.retry_old_pages(cx);
         if !cx.records.messages().is_empty() {
             self.schedule_round(cx.state.now);
         }
@@ -119,6 +122,8 @@ impl Notifier {
             }
             (Id::Override(_), _) => {
                 self.fallbacks.on_override(now.instant);
+                self.old_summaries.review_all_by(now.instant);
+                self.follow_by(self.old_summaries.next_at());
                 self.check_handoffs(now.instant, cx.state.config);
             }
             (Id::Handoff(_), _) if !is_own => self.check_handoffs(now.instant, cx.state.config),
@@ -200,7 +205,7 @@ impl Notifier {
         let Some(follower) = plan.integration.kind.follower() else { return };
         self.polls.on_accepted(now.instant, &plan.integration);
         match sent.role {
-            Role::Group | Role::Digest | Role::Summary | Role::Handoff => {
+            Role::Group | Role::Digest | Role::Summary | Role::OldSummary | Role::Handoff => {
                 let messages = tracking::record(cx, sent);
                 if cx.state.config.queues_calls(&plan.log_key) {
                     for call in messages {
@@ -397,7 +402,12 @@ impl Notifier {
                 lost_at: lost_at.take(),
             })));
             let failure = FailedReceipt::new(cx, id, new, &copy.to, is_from_peer);
+            if *key.group_key == *OLD_PAGES_KEY {
+                self.on_missed_summary(cx, &key, new, &copy.to);
+                continue;
+            }
             for (key, alerts) in by_key {
+                self.on_missed_resolved(cx, &failure, &key, &alerts);
                 if !failure.is_superseded(cx, &key) {
                     self.on_missed(cx, &failure, &key, alerts);
                 }

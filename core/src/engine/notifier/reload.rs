@@ -122,6 +122,7 @@ impl Notifier {
     /// missed call or message counts only if its integration differs from that of the `old`
     /// configuration. Poll afterwards.
     pub(in crate::engine) fn retry_failed(&mut self, cx: &Context<'_>, old: &Config) -> Vec<Key> {
+        self.retry_old_pages(cx);
         for id in Vec::from_iter(self.deliveries.ids()) {
             let carries_pages = self.deliveries.role(id).is_some_and(Role::carries_pages);
             if carries_pages && self.deliveries.is_in_backoff(id) {

@@ -7,7 +7,7 @@ use super::{
     facts::{
         open::{Admission, Open},
         report::Report,
-        retention::is_past_retention,
+        retention::{is_past_retention, is_unneeded},
         verdict::Wait,
     },
     stages::{dedup, withdraw},
@@ -247,8 +247,8 @@ impl Notifier {
         self.reports.push_back(Report::Settled(key));
     }
 
-    /// Removes the alerts that are past their retention from the group of a flush that has failed,
-    /// or has found a failing delivery still open. Poll afterwards.
+    /// Removes the alerts that are unneeded or past their retention from the group of a flush that
+    /// has failed, or has found a failing delivery still open. Poll afterwards.
     #[cold]
     pub(in crate::engine) fn expire_resolved(
         &mut self,
@@ -266,9 +266,12 @@ impl Notifier {
         if result.flight.errors.is_empty() && !keys.iter().any(is_failing) {
             return;
         }
+        let interval = config.tree.route(group.route).group_interval;
         let mut resolved = result.flight.resolved.clone();
         resolved.retain(|(alert, _)| {
-            cx.state.alerts.get(*alert).is_some_and(|entry| is_past_retention(cx, &keys, entry))
+            cx.state.alerts.get(*alert).is_some_and(|entry| {
+                is_past_retention(cx, &keys, entry) || is_unneeded(cx, &keys, entry, interval)
+            })
         });
         if resolved.is_empty() {
             return;

@@ -69,7 +69,7 @@ impl Notifier {
     }
 
     /// Holds a call while its phone is busy, or another call goes first.
-    fn phone_gate(&mut self, cx: &Context<'_>, caller: Caller<'_>) -> Gate {
+    pub(super) fn phone_gate(&mut self, cx: &Context<'_>, caller: Caller<'_>) -> Gate {
         if !self.is_stopping && self.is_behind_rate_limited_call(cx, caller) {
             let now = cx.state.now.instant;
             // The throttle admits the next notification instead.
@@ -92,11 +92,13 @@ impl Notifier {
         }
         let goes_first = |id: DeliveryId| {
             let Some(plan) = self.deliveries.plan(id) else { return false };
-            let priority = if self.deliveries.role(id) == Some(Role::Summary) {
-                self.summaries.priority(id)
-            } else {
-                let open = &self.open[id];
-                Priority::new(Urgency::of(plan, open.since), open.audience.as_deref())
+            let priority = match self.deliveries.role(id) {
+                Some(Role::Summary) => self.summaries.priority(id),
+                Some(Role::OldSummary) => return false,
+                _ => {
+                    let open = &self.open[id];
+                    Priority::new(Urgency::of(plan, open.since), open.audience.as_deref())
+                }
             };
             !priority.is_follow_up
                 && priority.urgency.severity < caller.priority.urgency.severity

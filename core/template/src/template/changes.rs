@@ -29,8 +29,10 @@ pub struct Changes {
     pub acknowledged: Vec<(u64, Text)>,
     /// Whether resolutions are the only reason for the message.
     pub is_recovery: bool,
-    /// Whether the message summarizes the notifications above a limit.
+    /// Whether the message summarizes the notifications above a limit, or old pages.
     pub is_summary: bool,
+    /// In a summary of old pages and its resolution, when their alerts fired.
+    pub past_period: Option<Text>,
     /// The escalation step, from 1; otherwise 0.
     pub step: u32,
     /// How long the alerts of the step have been unacknowledged.
@@ -85,6 +87,9 @@ impl Changes {
                 Value::text(super::subject::names(&self.leading(data)))
             }
             (Value::Data(_), "IsSummary") => Value::Bool(self.is_summary),
+            (Value::Data(_), "PastPeriod") => {
+                Value::Str(self.past_period.clone().unwrap_or_default())
+            }
             (Value::Data(data), "IsRecovery") => {
                 Value::Bool(self.is_recovery || &*data.status == "resolved")
             }

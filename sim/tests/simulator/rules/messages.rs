@@ -2,6 +2,7 @@
 
 use std::{fmt::Write as _, time::Duration};
 
+use campana_sim::Behaviour;
 use serde_json::{Value, json};
 
 use super::{DAY, Test, config, escalation::escalating};
@@ -150,6 +151,25 @@ fn the_summaries_of_a_storm_match_the_golden_file() {
         test.fleet.run(70.0);
     }
     assert!(test.texts("sms", 0.0).iter().all(|it| it.len() <= 320));
+}
+
+#[test]
+fn the_summaries_of_old_pages_match_the_golden_file() {
+    let text = config("", "").replace(PAGER, SERVICES);
+    let mut test = Test::new(1, &text, &["--web.external-url=https://alerts.example.org"]);
+    let hosts = ["sms", "call", "ntfy", "matrix", "slack"];
+    hosts.into_iter().for_each(|host| test.set(host, Behaviour::responds(400)));
+    test.post_until(&alerts(), 240.0);
+    test.until(1600.0);
+    hosts.into_iter().for_each(|host| test.set(host, Behaviour::responds(200)));
+    test.until(1800.0);
+    let mut out = String::new();
+    for host in hosts {
+        for text in test.texts(host, 1600.0) {
+            writeln!(out, "== {host}\n{text}\n").expect("a string");
+        }
+    }
+    assert_golden("old-pages.txt", &out);
 }
 
 #[test]

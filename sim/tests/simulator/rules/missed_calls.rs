@@ -174,7 +174,10 @@ struct Night {
 
 impl Night {
     fn play(row: Row, schedule: &Schedule) -> Self {
-        Self { row, messages: play_on_fleet(schedule, false).expect("it runs").0.attempts }
+        let (run, _) = play_on_fleet(schedule, false).expect("it runs");
+        let mut messages = [run.attempts, run.old_summaries].concat();
+        messages.sort_by(|one, other| one.at.total_cmp(&other.at));
+        Self { row, messages }
     }
 
     /// Returns when a webhook was sent an alert as firing.
@@ -202,15 +205,11 @@ impl Night {
             || self.missed().all(|it| count(&it, FLUSHES[1]..FLUSHES[1] + 5.0) == 1)
     }
 
-    /// An alert that resolves after the receipt has resolved while it was pending, and so may get a
-    /// last attempt.
-    fn a_resolved_alert_is_not_called_again(&self) -> bool {
-        let Row { course, numbers, members, .. } = self.row;
-        let is_redial_ringing =
-            self.row.is_redialed() && (members == 1 || numbers.contains(&Number::RingsOut));
-        let last_attempts = usize::from(course == Course::EndsAfterRedial && !is_redial_ringing);
+    /// A call that another number has answered is not repeated.
+    fn a_resolved_alert_gets_one_more_attempt(&self) -> bool {
+        let expected = usize::from(self.row.medium == Medium::Sms || !self.row.is_answered());
         !self.row.stays_resolved()
-            || self.missed().all(|it| count(&it, self.row.gap().start..DAY) <= last_attempts)
+            || self.missed().all(|it| count(&it, self.row.gap().start..DAY) == expected)
     }
 
     fn whoever_answers_hears_each_alert_once_and_on_time(&self) -> bool {
@@ -242,12 +241,7 @@ impl Night {
     }
 
     fn the_fallback_keeps_its_time(&self) -> bool {
-        let first = self.fallback(0).first().copied();
-        match self.row.course {
-            _ if self.row.is_answered() => true,
-            Course::EndsDuringRing => first.is_none(),
-            _ => first == Some(FLUSHES[0] + FALLBACK_AFTER),
-        }
+        self.row.is_answered() || self.fallback(0).first() == Some(&(FLUSHES[0] + FALLBACK_AFTER))
     }
 
     fn the_step_keeps_its_time(&self) -> bool {
@@ -285,7 +279,7 @@ fn judge(row: Row) -> Result<(), String> {
     let night = Night::play(row, &row.schedule());
     let rules = [
         ("next flush", night.a_missed_number_is_tried_at_the_next_flush()),
-        ("resolved", night.a_resolved_alert_is_not_called_again()),
+        ("resolved", night.a_resolved_alert_gets_one_more_attempt()),
         ("heard once", night.whoever_answers_hears_each_alert_once_and_on_time()),
         ("answered", night.an_answered_page_causes_no_summary_redial_or_fallback()),
         ("redial", night.a_call_that_nobody_answers_is_redialed()),
@@ -503,10 +497,11 @@ fn a_firing_that_begins_during_a_resolution_call_escalates_on_time() {
 }
 
 #[test]
-fn a_missed_alert_that_has_ended_does_not_hasten_the_fallback_of_the_next() {
-    for (group, due) in [(0, FLUSHES[1]), (1, 140.0)] {
+fn a_missed_alert_that_has_ended_reaches_the_fallback() {
+    for group in [0, 1] {
         let night = night_of(ASLEEP, DAY, &[(0, &[(0.0, 50.0)]), (group, &[(110.0, DAY)])]);
-        assert_eq!(night.fallback(1), [due + FALLBACK_AFTER]);
+        assert_eq!(night.fallback(0), [FLUSHES[0] + FALLBACK_AFTER]);
+        assert_eq!(night.fallback(1).len(), 1);
     }
 }
 

@@ -118,18 +118,16 @@ fn a_muted_alert_is_not_owed_any_more() {
 }
 
 #[test]
-fn a_resolved_alert_is_abandoned_visibly_and_not_before_its_time() {
-    let mut test = owed(503, &config("group_interval: 30s", ""));
+fn a_page_stays_in_its_group_for_15_minutes_longer_than_in_alertmanager() {
     // Alertmanager gives it up at second 31.
-    test.until(31.0 + 900.0);
-    assert!(test.get("/metrics").contains(&format!("{ABANDONED} 0")));
-    test.until(31.0 + 900.0 + 40.0);
-    assert!(test.get("/metrics").contains(&format!("{ABANDONED} 1")));
-    let errors = test.fleet.world.errors();
-    assert_eq!(errors.iter().filter(|it| it.contains("NotifyAbandoned")).count(), 1, "{errors:?}");
-    test.set("pager", Behaviour::responds(200));
-    test.until(2.0 * HOUR);
-    test.assert_delivered("pager", &[]);
+    for (recovers_at, key) in [(920.0, "{}:{alertname"), (970.0, "{}/old_pages:")] {
+        let mut test = owed(503, &config("group_interval: 30s", ""));
+        test.until(recovers_at);
+        test.set("pager", Behaviour::responds(200));
+        test.until(HOUR);
+        assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"]);
+        assert!(test.fleet.notifications("pager").iter().all(|sent| sent.group.starts_with(key)));
+    }
 }
 
 #[test]
@@ -189,5 +187,27 @@ fn the_pending_alerts_of_every_group_move_with_their_integration() {
     for mut alerts in ["good", "pager"].map(|it| test.alerts(it)) {
         alerts.sort_unstable();
         assert_eq!(alerts, ["+A/a", "+B/a", "-A/a", "-B/a"]);
+    }
+}
+
+#[test]
+fn the_retry_of_a_removed_group_leaves_the_pages_of_a_later_one_with_its_key() {
+    // The other groups make the later one get another ID.
+    for others in 0..3 {
+        let old = config("", "");
+        let mut test = Test::new(1, &old, &[]);
+        test.set("pager", responds(503, None, 20.0));
+        test.post(0, "A/a", 0.0, HOUR);
+        test.until(2.0);
+        test.fleet.reload(&old.replace("[alertname]", "[instance]")).expect("valid");
+        test.post_groups(0, "Other", others, "info");
+        test.post(0, "A/b", 2.0, 10.0);
+        test.until(4.0);
+        test.fleet.reload(&old).expect("valid");
+        test.until(12.0);
+        test.set("pager", Behaviour::responds(200));
+        test.until(100.0);
+        let sent = test.alerts("pager");
+        assert!(sent.iter().any(|alerts| alerts.contains("+A/b")), "{others}: {sent:?}");
     }
 }

@@ -49,8 +49,14 @@ fn a_deferred_number_gets_an_alert_that_has_resolved_and_delays_no_other_number(
         test.until(HOUR);
         test.set_number(2, 200);
         test.until(2.0 * HOUR);
-        assert_eq!(test.messages(), ["firing resolved", "", "firing resolved"]);
-        assert!(test.fleet.world.errors().iter().any(|it| it.contains("bandoned")));
+        let [first, second, third] = test.messages();
+        assert_eq!([first, third], ["firing resolved"; 2]);
+        let summaries = Vec::from_iter(second.split(' '));
+        assert!(
+            matches!(summaries[..], [page, end] if page.contains("is+over") && end.ends_with("resolved")),
+            "{second}"
+        );
+        assert!(!test.fleet.world.errors().iter().any(|it| it.contains("bandoned")));
         assert!(test.fleet.world.pending(test.fleet.host(0)).contains("0 groups"));
     }
 }

@@ -316,6 +316,49 @@ fn an_undelivered_alert_that_has_resolved_goes_to_the_successor() {
 }
 
 #[test]
+fn a_resolved_alert_that_came_through_on_failure_goes_to_the_successor() {
+    let chat = "- {name: chat, webhook_configs: [{url: 'http://chat/'}], \
+                on_failure: {receiver: duty, after: 30s}}";
+    let edits = [("route: {receiver: duty", "route: {receiver: chat"), ("- {name: duty}", chat)];
+    for members in [1, 3] {
+        let mut test = team(members, &edits);
+        ["chat", "ann"].into_iter().for_each(|host| test.set(host, responds(500, None, 0.0)));
+        test.post_at(100.0, "A/a", 100.0, 200.0);
+        test.until(400.0);
+        assert_eq!(test.alerts("bob"), ["+A/a", "-A/a"]);
+        ["chat", "ann"].into_iter().for_each(|host| test.set(host, responds(200, None, 0.0)));
+        test.until(HOUR);
+        assert_eq!(test.alerts("ann"), [""; 0]);
+        assert_eq!(test.alerts("bob"), ["+A/a", "-A/a"]);
+    }
+}
+
+#[test]
+fn a_resolved_alert_goes_to_the_person_whom_a_reload_puts_on_call() {
+    let mut test = team(1, &[]);
+    test.set("ann", responds(500, None, 0.0));
+    test.post_at(10.0, "A/a", 10.0, 20.0);
+    test.until(100.0);
+    test.edit(&[("[ann, bob, cem]", "[cem, bob, ann]")]);
+    test.until(250.0);
+    assert_eq!(test.alerts("cem"), ["+A/a", "-A/a"]);
+}
+
+#[test]
+fn an_old_page_goes_to_the_successor() {
+    let mut test = team(1, &[]);
+    test.set("bob", responds(500, None, 0.0));
+    test.post_at(400.0, "A/a", 400.0, 410.0);
+    test.until(HOUR);
+    test.take_over(0, "dee", "1d");
+    test.until(HOUR + 10.0);
+    assert_eq!(test.alerts("dee"), ["+A/a", "-A/a"]);
+    test.set("bob", responds(200, None, 0.0));
+    test.until(3.0 * HOUR);
+    assert_eq!(test.alerts("bob"), [""; 0]);
+}
+
+#[test]
 fn the_end_of_the_warm_up_pages() {
     let mut test = team(1, &[("route:", &format!("{INHIBIT}\nroute:"))]);
     test.replace_at(0.0, 0);

@@ -5,6 +5,7 @@
 //! deduplicated, retried and shared between cluster members in the same way.
 
 mod digest;
+mod old_pages;
 mod overdue;
 mod update;
 

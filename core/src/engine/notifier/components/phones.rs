@@ -24,6 +24,7 @@ use self::{line::Line, missed::MissedPages, redials::Redials};
 use crate::{
     cow::Sorted,
     delivery::{Deliveries, Plan},
+    digest_key::OLD_PAGES_KEY,
     engine::{
         context::Context,
         notification_log::{Backlog, is_same_integration},
@@ -117,7 +118,8 @@ impl Phones {
         // A call that somebody else has answered must not end this integration's redial.
         let is_answered_elsewhere = !has_number(integration, change.old)
             && change.new.is_none_or(|call| !call.has_reached_nobody());
-        if !cx.state.config.queues_calls(key) || change.old.is_follow_up || is_answered_elsewhere {
+        let is_aside = change.old.is_follow_up || *key.group_key == *OLD_PAGES_KEY;
+        if !cx.state.config.queues_calls(key) || is_aside || is_answered_elsewhere {
             return None;
         }
         self.redials.on_receipts(cx, key, change.id, change.new, lead);

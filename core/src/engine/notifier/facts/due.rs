@@ -1,7 +1,7 @@
 //! Follows a page from its route through steps, schedules and fallbacks, to find out whether a
 //! receiver still carries it, and since when.
 
-use alloc::sync::Arc;
+use alloc::{sync::Arc, vec::Vec};
 use core::ops::Range;
 
 use super::messages::is_acknowledged;
@@ -84,6 +84,33 @@ pub(crate) fn leads_to(cx: &Context<'_>, from: &Arc<str>, to: &str) -> bool {
     let fallback = on_failure.map(|on_failure| &on_failure.receiver);
     let selected = cx.schedule().roster().selected(from, cx.state.now.wall).next();
     **from == *to || selected.into_iter().chain(fallback).any(|next| leads_to(cx, next, to))
+}
+
+/// Returns the keys of the people who have taken over from the person of `key`, whose page has been
+/// pending `since` a time in a group of the receiver `source`.
+pub(crate) fn successor_keys(
+    cx: &Context<'_>,
+    source: &str,
+    key: &Key,
+    since: Timestamp,
+) -> Vec<Key> {
+    let config = cx.state.config;
+    let schedule = cx.schedule();
+    let roster = schedule.roster();
+    let all = schedule.on_call_receivers(source).iter();
+    let had_selected =
+        |on_call: &&Arc<str>| roster.selected(on_call, since).any(|person| *person == key.receiver);
+    let mut levels = Vec::from_iter(all.clone().filter(had_selected));
+    if levels.is_empty() {
+        // A reload has changed who was on call then.
+        let schedules = &config.extensions().schedules;
+        let can_select =
+            |on_call: &&Arc<str>| schedules.reach([&***on_call]).contains(&key.receiver);
+        levels.extend(all.clone().find(can_select));
+    }
+    let people = levels.into_iter().flat_map(|on_call| roster.selected(on_call, cx.state.now.wall));
+    let receivers = people.filter_map(|channel| config.receiver(channel));
+    receivers.flat_map(|receiver| receiver.log_keys(key.group_key.clone())).collect()
 }
 
 pub(crate) fn routes<'a>(

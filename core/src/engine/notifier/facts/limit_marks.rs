@@ -7,6 +7,7 @@ use core::time::Duration;
 use super::audience::IntegrationData;
 use crate::{
     digest_key::SUMMARY_KEY,
+    label::Labels,
     nflog::{Key, Notified, codec},
     time::Timestamp,
 };
@@ -33,6 +34,11 @@ pub(crate) struct Summarized {
 /// Returns the key that all groups share at the integration of `key`: that of its summaries.
 pub(crate) fn summary_key(key: &Key) -> Key {
     Key { group_key: SUMMARY_KEY.into(), ..key.clone() }
+}
+
+/// Returns the labels that have the same value in both sets, for a summary of both groups.
+pub(crate) fn shared(a: &Labels, b: &Labels) -> Labels {
+    Labels::from_pairs(a.iter().filter(|(name, value)| b.get(name) == Some(value)))
 }
 
 /// Notes in the data of a log entry that its notification counts towards a limit.

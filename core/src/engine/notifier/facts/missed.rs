@@ -1,7 +1,7 @@
 //! Questions about missed messages: those that a service accepted, and whose receipt has failed.
 //! One that has reached none of its recipients is *lost*.
 
-use super::messages::{called_numbers, find_alert, has_ended, known};
+use super::messages::{called_numbers, has_ended, known};
 use crate::{
     alert::firing::{End, started_after},
     delivery::Plan,
@@ -12,10 +12,7 @@ use crate::{
     id::AlertId,
     nflog::Key,
     notify::NotificationAlert,
-    on_call::{
-        message::{Message, MessageId},
-        record::Id,
-    },
+    on_call::message::{Message, MessageId},
     time::Timestamp,
 };
 
@@ -79,18 +76,6 @@ pub(crate) fn repeated_pages(cx: &Context<'_>, message: &Message) -> impl Iterat
     })
 }
 
-/// Returns whether an alert was already resolved when a message about its last firing turned out to
-/// be lost. That message was its last attempt.
-pub(crate) fn has_ended_before_receipt(
-    cx: &Context<'_>,
-    key: &Key,
-    copy: &NotificationAlert,
-) -> bool {
-    cx.lost_messages(key, copy.hash).any(|(id, message)| {
-        receipt_at(cx, id) >= copy.alert.ends_at.at && !started_after(&copy.alert, message.as_of)
-    })
-}
-
 /// Returns whether a number has missed a call about an alert's last firing.
 pub(crate) fn has_missed_call(
     cx: &Context<'_>,
@@ -104,28 +89,4 @@ pub(crate) fn has_missed_call(
                 && call.failed().any(|failed| failed.to == number)
                 && !started_after(&copy.alert, call.as_of)
         })
-}
-
-/// Returns whether an alert has been resolved since before the first of its messages turned out to
-/// be lost. Unless it fires again, that is no reason to page a fallback.
-pub(crate) fn has_ended_before_first_receipt(
-    cx: &Context<'_>,
-    hash: u64,
-    is_own: impl Fn(&Key) -> bool,
-) -> bool {
-    let lost = cx.records.messages().naming(hash).filter(|(id, message)| {
-        message.has_reached_nobody()
-            && is_own(&message.key)
-            && !has_ended(cx, &id.acknowledgement(), hash)
-    });
-    let Some((id, first)) = lost.min_by_key(|(id, _)| receipt_at(cx, *id)) else { return false };
-    let Some(alert) = find_alert(cx, first, hash) else { return false };
-    let alert = &cx.state.alert(alert).alert;
-    alert.is_resolved(cx.state.now.wall) && alert.ends_at.at <= receipt_at(cx, id)
-}
-
-/// Returns when the last receipt of a lost message was read. Only an acknowledgement changes its
-/// record after that.
-fn receipt_at(cx: &Context<'_>, id: MessageId) -> Timestamp {
-    cx.records.get(&Id::Message(id)).map_or(Timestamp::ZERO, |record| record.timestamp)
 }

@@ -10,7 +10,7 @@ use crate::{
     nflog::{Key, hashes::has},
 };
 
-/// How long a resolved alert stays pending after Alertmanager would have dropped it.
+/// How long after Alertmanager would have dropped it the page of a resolved alert becomes old.
 pub(crate) const PENDING_GRACE: Duration = Duration::from_secs(15 * 60);
 
 /// How long a process tries to deliver a resolution at least, even after a long downtime or with a
@@ -22,8 +22,8 @@ pub(crate) fn flush_time_max(config: &Config) -> Duration {
     config.tree.iter().map(|route| route.group_interval).fold(FLUSH_TIME_MIN, Duration::max)
 }
 
-/// Returns how long after its end an alert of a plan stays pending. `lead` is the head start of the
-/// members before this one.
+/// Returns how long after its end the page of an alert of a plan becomes old. `lead` is the head
+/// start of the members before this one.
 pub(crate) fn page_life(config: &Config, plan: &Plan, lead: Duration) -> Duration {
     plan.deadline.since(plan.due).min(flush_time_max(config)) + lead + PENDING_GRACE
 }
@@ -35,4 +35,19 @@ pub(crate) fn is_past_retention(cx: &Context<'_>, keys: &[Key], entry: &alert::E
     age > cx.log.retention().max(RESOLUTION_RETRY_MIN)
         && now.since(cx.state.downtime.resumed_at()) > RESOLUTION_RETRY_MIN
         && !keys.iter().any(|key| has(cx.log.pending_alerts(key), entry.nflog_hash))
+}
+
+/// Returns whether an alert resolved so long ago that its page would be old, and no recipient under
+/// these keys lacks its page or its resolution. A group with a flush `interval` can do without it.
+pub(crate) fn is_unneeded(
+    cx: &Context<'_>,
+    keys: &[Key],
+    entry: &alert::Entry,
+    interval: Duration,
+) -> bool {
+    let hash = entry.nflog_hash;
+    let is_needed = |key| cx.log.backlog(key).has_page(hash) || cx.log.may_be_firing(key, hash);
+    cx.state.now.wall.since(entry.alert.ends_at.at.max(entry.alert.updated_at))
+        > interval + PENDING_GRACE
+        && !keys.iter().any(is_needed)
 }

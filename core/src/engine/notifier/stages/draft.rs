@@ -13,7 +13,6 @@ use crate::{
         context::Context,
         notifier::facts::{
             audience::Audience,
-            missed::has_ended_before_receipt,
             page::{Duty, Evidence, Page, Record, Want},
             peer_log::PeerLog,
         },
@@ -47,7 +46,7 @@ pub(crate) struct Rules<'a> {
     pub(crate) contested: &'a [u64],
     /// The alerts that an earlier delivery, which is still open, sends as resolved.
     pub(crate) resolving: &'a [u64],
-    /// How long after its end an alert stays pending.
+    /// How long after its end the page of an alert becomes old.
     pub(crate) page_life: Duration,
     pub(crate) duties: &'a Duties,
     /// Whether resolved alerts are left to the next flush, pending or not.
@@ -59,10 +58,8 @@ pub(crate) struct Rules<'a> {
 pub(crate) struct Draft {
     /// The alerts that are pending now, ascending.
     pub(crate) pending: Arc<[u64]>,
-    /// The alerts that have been pending for too long.
-    pub(crate) expired: Vec<NotificationAlert>,
-    /// How many of the alerts that were pending have had their last attempt.
-    pub(crate) exhausted: usize,
+    /// The resolved alerts whose pages have become old, and leave the group for a summary.
+    pub(crate) aged: Vec<NotificationAlert>,
     /// The resolved alerts that were left out because a peer has them as firing.
     pub(crate) disputed: Vec<AlertId>,
     /// Until when the warm-up holds something back.
@@ -320,17 +317,15 @@ impl Rules<'_> {
         let peers = self.peers(copy);
         let record = self.record(copy, Duty::Open);
         let was_pending = has(self.pending, copy.hash);
-        let is_exhausted = was_pending && has_ended_before_receipt(self.cx, key, copy);
-        draft.exhausted += usize::from(is_exhausted);
         let was_delivered = || {
             record == Record::Delivered
                 || peers
                     .is_some_and(|peers| peers.has_resolved_pending(copy, self.cx.log.pending(key)))
         };
-        let is_pending = was_pending && !is_exhausted && !was_delivered();
+        let is_pending = was_pending && !was_delivered();
         let is_missed = is_pending && state.now.wall <= copy.alert.ends_at.at + self.page_life;
         if is_pending && !is_missed {
-            draft.expired.push(copy.clone());
+            draft.aged.push(copy.clone());
         }
         let memory = restored.map(|stored| stored.restored).unwrap_or_default();
         let evidence = if is_missed {

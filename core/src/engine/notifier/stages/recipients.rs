@@ -5,7 +5,7 @@
 //! that lacks an alert which has resolved is left out of other notifications until it has got that
 //! alert as firing.
 
-use alloc::{collections::BTreeMap, vec::Vec};
+use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use core::time::Duration;
 
 use super::{
@@ -94,23 +94,24 @@ pub(crate) fn revise(cx: &mut Context<'_>, plan: &Plan, duties: &Duties, draft: 
     }
 }
 
-/// Gives up on the alerts that deferred recipients lack and that resolved more than `page_life`
-/// ago. Returns those of which somebody has never got the page.
-pub(crate) fn expire(
+/// Removes the alerts that resolved more than `page_life` ago from what deferred recipients lack.
+/// Returns those whose pages have thereby become old, with the recipient that lacks them.
+pub(crate) fn take_aged(
     cx: &mut Context<'_>,
     plan: &Plan,
     page_life: Duration,
-) -> Vec<NotificationAlert> {
+) -> Vec<(String, Vec<NotificationAlert>)> {
     let now = cx.state.now.wall;
     let mut deferred = cx.log.deferred(&plan.log_key).to_vec();
     let alerts = plan.notification.alerts.iter();
-    let expired = alerts.filter(|copy| copy.resolved && now > copy.alert.ends_at.at + page_life);
-    let is_pending = |hash| deferred.iter().any(|recipient| has(&recipient.pending, hash));
-    let abandoned = expired.clone().filter(|copy| is_pending(copy.hash)).cloned().collect();
-    let expired = sorted(expired.map(|copy| copy.hash).collect());
-    deferred.retain_mut(|recipient| recipient.retain(|hash| !has(&expired, hash)));
+    let old = alerts.filter(|copy| copy.resolved && now > copy.alert.ends_at.at + page_life);
+    let aged = Vec::from_iter(deferred.iter().map(|Deferred { recipient, pending, .. }| {
+        (recipient.clone(), old.clone().filter(|copy| has(pending, copy.hash)).cloned().collect())
+    }));
+    let old = sorted(old.map(|copy| copy.hash).collect());
+    deferred.retain_mut(|recipient| recipient.retain(|hash| !has(&old, hash)));
     cx.log.apply(now, &plan.log_key, Cause::Deferred(deferred));
-    abandoned
+    aged
 }
 
 /// Returns the alerts that are pending for a deferred recipient, and that the warm-up holds.

@@ -21,6 +21,7 @@ use crate::{
         hashes::{has, sorted},
     },
     notify::NotificationAlert,
+    time::Timestamp,
 };
 
 /// Ends the pages under a key for which a flush has found nothing to send. Deferred recipients keep
@@ -143,27 +144,12 @@ pub(crate) fn delivered_to_predecessor(cx: &mut Context<'_>, id: GroupId, plan: 
     }
 }
 
-/// Makes the `pages` of a person whose shift has ended pending for the successors. Returns whether
-/// there are any.
+/// Makes the `pages` that a person has lacked `since` a time pending under the keys of the
+/// `successors`.
 #[cold]
-pub(crate) fn hand_over(cx: &mut Context<'_>, id: GroupId, key: &Key, pages: &[u64]) -> bool {
+pub(crate) fn hand_over(cx: &mut Context<'_>, successors: &[Key], pages: &[u64], since: Timestamp) {
     let now = cx.state.now.wall;
-    let config = cx.state.config;
-    let Some((group, pending)) = cx.state.groups.get(id).zip(cx.log.pending(key)) else {
-        return false;
-    };
-    let since = pending.since;
-    let schedule = cx.schedule();
-    let roster = schedule.roster();
-    let successors = schedule
-        .on_call_receivers(&config.tree.route(group.route).receiver)
-        .iter()
-        .filter(|on_call| roster.selected(on_call, since).any(|channel| *channel == key.receiver))
-        .flat_map(|on_call| roster.selected(on_call, now))
-        .filter_map(|channel| config.receiver(channel));
-    let keys =
-        Vec::from_iter(successors.flat_map(|receiver| receiver.log_keys(key.group_key.clone())));
-    for key in &keys {
+    for key in successors {
         // A peer may have sent the page to the successor already.
         let entry = cx.log.get(key).filter(|entry| entry.timestamp >= since);
         let lacks = |hash: &u64| {
@@ -172,5 +158,4 @@ pub(crate) fn hand_over(cx: &mut Context<'_>, id: GroupId, key: &Key, pages: &[u
         let lacking = Vec::from_iter(pages.iter().copied().filter(lacks));
         cx.log.apply(now, key, Cause::Due(&lacking, now));
     }
-    !keys.is_empty()
 }

@@ -100,16 +100,23 @@ impl Digest {
     ) -> Arc<[NotificationAlert]> {
         let mut unmuted = self.members.clone();
         unmuted.retain(|id| !self.is_muted(cx, Some(receiver), *id));
+        cx.state.copy(&unmuted).iter().cloned().map(self.marker(cx)).collect()
+    }
+
+    /// Returns the function that adds the digest's label and its reason to an alert.
+    pub(super) fn marker(
+        &self,
+        cx: &Context<'_>,
+    ) -> impl Fn(NotificationAlert) -> NotificationAlert + use<> {
         let reason = self.reason(cx);
         let labels = digest_labels(&self.failed);
-        let mark = |mut copy: NotificationAlert| {
+        move |mut copy: NotificationAlert| {
             let alert = &mut copy.alert;
             alert.labels = Labels::from_pairs(alert.labels.iter().chain(labels.iter()));
             alert.annotations =
                 Labels::from_pairs(alert.annotations.iter().chain([("undelivered", &*reason)]));
             copy
-        };
-        cx.state.copy(&unmuted).iter().cloned().map(mark).collect()
+        }
     }
 
     /// Marks the forwarded alerts that are muted as unconfirmed. If their pages are still

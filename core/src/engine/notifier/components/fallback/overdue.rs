@@ -17,10 +17,7 @@ use crate::{
     digest_key::is_digest,
     engine::{
         context::Context,
-        notifier::facts::{
-            due, missed::has_ended_before_first_receipt, peer_log::has_outlasted,
-            retention::PENDING_GRACE,
-        },
+        notifier::facts::{due, peer_log::has_outlasted, retention::PENDING_GRACE},
     },
     nflog::{Key, Notified, Pending, hashes::has},
     time::{Instant, Timestamp},
@@ -92,8 +89,7 @@ impl<'a> Overdue<'a> {
     /// at the fallback or overdue.
     fn shorten_waits_if_down(&mut self, cx: &Context<'_>, digest: &Digest, open: &BTreeSet<u64>) {
         let now = cx.state.now.instant;
-        let has_overdue =
-            self.pages.iter().any(|(hash, page)| page.due <= now && !is_over(cx, digest, *hash));
+        let has_overdue = self.pages.values().any(|page| page.due <= now);
         if cx.health.is_failing(&self.failed.name) && (!open.is_empty() || has_overdue) {
             let saved = digest.after.saturating_sub(FIRST_ATTEMPT_TIME);
             for (hash, page) in &mut self.pages {
@@ -137,8 +133,6 @@ impl<'a> Overdue<'a> {
         let is_resolved = entry.alert.is_resolved(now.wall);
         let is_left_out = |key| is_left_out(cx, key, current, entry, since);
         let renewed = match (is_resolved, is_open) {
-            // The alert had resolved before its message turned out to be lost.
-            (true, false) if is_over(cx, digest, hash) => None,
             // It fires, and the fallback lacks it.
             (false, false) => Some(due),
             // It fires, and the fallback has it. Only a new page is forwarded again.
@@ -301,12 +295,4 @@ fn watched<'a, 'p>(
         return None;
     };
     Some((config.receiver(&key.receiver)?, hashes))
-}
-
-/// Returns whether an alert had resolved before its first message turned out to be lost. It is then
-/// pending only in case it fires again, and no reason to page the fallback.
-fn is_over(cx: &Context<'_>, digest: &Digest, hash: u64) -> bool {
-    let is_own =
-        |key: &Key| key.receiver == digest.failed || digest.watched.contains(&key.receiver);
-    has_ended_before_first_receipt(cx, hash, is_own)
 }

@@ -4,30 +4,34 @@
 //! |---|---|---|
 //! | Fires | Pending | Pending for the number |
 //! | Is acknowledged | Unconfirmed | Delivered |
-//! | Is resolved, which may be a flap | Pending | Outdated at the number |
-//! | Was found resolved by a flush | Unconfirmed | Outdated at the number |
+//! | Is resolved, which may be a flap | Pending | SMS: pending. Call: outdated |
+//! | Was found resolved by a flush | Unconfirmed, old page | Outdated. SMS: old page |
 //!
-//! An unconfirmed or outdated alert is sent by the next flush that finds it firing. A pending one
-//! that stays resolved gets no last attempt.
+//! An unconfirmed or outdated alert is sent by the next flush that finds it firing. One that stays
+//! resolved gets one more attempt: by its group if it is pending, or else in a summary.
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use crate::{
-    alert::firing::{POST_SPREAD, started_after},
+    alert::firing::{POST_SPREAD, earliest_start, started_after},
     delivery::Plan,
     engine::{
         context::Context,
         naming::integration_id_of,
-        notification_log::Cause,
+        notification_log::{Cause, Stage},
         notifier::facts::{
-            messages::{is_acknowledged, still_firing},
+            messages::{called_numbers, find_alert, is_acknowledged, still_firing},
             missed::{ReceiptChange, maybe_flapping},
             report::Report,
         },
+        sender::{is_sent_by, sender_of},
     },
     health::{Check, IntegrationKey},
-    nflog::{Key, hashes::sorted},
-    notify::follow::Reference,
+    nflog::{
+        Key,
+        hashes::{has, sorted},
+    },
+    notify::{NotificationAlert, follow::Reference},
     on_call::message::{Message, MessageId, Receipt},
 };
 
@@ -96,7 +100,10 @@ impl<'a> FailedReceipt<'a> {
     ) -> Self {
         let hash_of = |alert| cx.state.alert(alert).nflog_hash;
         let mut current = BTreeSet::from_iter(still_firing(cx, id, message).map(hash_of));
-        if message.has_reached_nobody() {
+        // A call about a resolved alert is not repeated if another number may answer.
+        let is_sms = sender_of(cx.state.config, message)
+            .is_some_and(|sender| called_numbers(sender).is_empty());
+        if message.has_reached_nobody() || is_sms {
             current.extend(maybe_flapping(cx, id, message).map(hash_of));
         }
         Self { id, message, number, is_from_peer, current }
@@ -129,6 +136,41 @@ impl<'a> FailedReceipt<'a> {
             cx.log.apply(now, key, Cause::Outdated(&ended, self.number));
         }
         pages
+    }
+
+    /// Returns those of the message's `alerts` under a key that have resolved, and that no group
+    /// sends again. Each is due, unless the message was its last attempt already.
+    pub(crate) fn resolved_pages(
+        &self,
+        cx: &Context<'_>,
+        key: &Key,
+        alerts: &[u64],
+    ) -> Vec<(NotificationAlert, Stage)> {
+        let message = self.message;
+        let ended = alerts.iter().filter(|hash| !self.current.contains(hash));
+        let ids = Vec::from_iter(ended.filter_map(|hash| find_alert(cx, message, *hash)));
+        let page = |copy: &NotificationAlert| {
+            let hash = copy.hash;
+            let start = earliest_start(&copy.alert);
+            let mut acknowledgements = cx.records.acknowledgements().naming(hash);
+            let others = cx.records.messages().naming(hash).map(|(_, other)| other);
+            let others = Vec::from_iter(others.filter(|other| {
+                is_sent_by(cx.state.config, other, key)
+                    && other.copies.iter().any(|sent| sent.to == self.number)
+            }));
+            // A later message has a receipt of its own.
+            let is_covered = others.iter().any(|other| other.as_of > message.as_of)
+                || has(cx.log.pending_alerts(key), hash)
+                || acknowledgements.any(|acknowledgement| acknowledgement.starts_at >= start);
+            let was_last = copy.alert.ends_at.at <= message.as_of
+                && others.iter().any(|earlier| {
+                    (start..message.as_of).contains(&earlier.as_of)
+                        && earlier.failed().any(|failed| failed.to == self.number)
+                });
+            let stage = if was_last { Stage::Exhausted } else { Stage::Due };
+            (copy.resolved && !is_covered).then(|| (copy.clone(), stage))
+        };
+        cx.state.copy(&ids).iter().filter_map(page).collect()
     }
 
     /// Makes some `pages` pending under a key, for the number or for the whole integration.

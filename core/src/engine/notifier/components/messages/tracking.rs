@@ -1,13 +1,18 @@
 //! The life of a message's record: from the attempt that sent it until nothing needs it any more.
 
-use alloc::{collections::BTreeMap, format, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    sync::Arc,
+    vec::Vec,
+};
 use core::{cmp::Reverse, time::Duration};
 
 use super::ringing;
 use crate::{
     alert::firing::{Cause, End, Evidence, Status},
-    delivery::{Plan, SentMessage},
-    digest_key::SUMMARY_KEY,
+    delivery::{Plan, Role, SentMessage},
+    digest_key::{OLD_PAGES_KEY, SUMMARY_KEY},
     engine::{
         context::Context,
         notification_log::is_same_integration,
@@ -63,7 +68,9 @@ pub(crate) fn record(cx: &mut Context<'_>, sent: &SentMessage) -> Vec<MessageId>
     let sent_as_firing = plan.notification.alerts.iter().filter(|copy| !copy.resolved);
     let (firing, mut resolved_since): (Vec<_>, Vec<_>) = sent_as_firing.partition(|copy| {
         let stored = cx.state.alerts.find_hashed(copy.fingerprint, copy.hash);
-        stored.is_some_and(|id| !cx.state.alert(id).alert.is_resolved(now))
+        // An old page is not about the firing that its alert may have now.
+        sent.role != Role::OldSummary
+            && stored.is_some_and(|id| !cx.state.alert(id).alert.is_resolved(now))
     });
     // No reply covers an alert that has resolved. The record needs it only if a failed receipt
     // could undo its delivery.
@@ -73,7 +80,8 @@ pub(crate) fn record(cx: &mut Context<'_>, sent: &SentMessage) -> Vec<MessageId>
     let alerts = firing.iter().chain(&resolved_since).map(|copy| (copy.hash, copy.fingerprint.0));
     let alerts = sorted(alerts.collect());
     let covers_until = firing.iter().map(|copy| copy.alert.starts_at.at).fold(plan.as_of, Ord::max);
-    let revived = Vec::from_iter(resolved_since.iter().filter(|copy| is_revived(cx, plan, copy)));
+    let has_ended = |copy| sent.role == Role::OldSummary || is_revived(cx, plan, copy);
+    let revived = Vec::from_iter(resolved_since.iter().filter(|copy| has_ended(copy)));
 
     // The numbers of an SMS share a code. Other messages are answered one by one, and an edited one
     // may have a reaction already.
@@ -162,6 +170,8 @@ pub(crate) struct Review {
     /// The messages that stay, newest first.
     pub(crate) tracked: Vec<Tracked>,
     usage: BTreeMap<Quota, Usage>,
+    /// The alerts of the newer messages whose receipts are awaited.
+    awaited: BTreeSet<u64>,
 }
 
 /// The messages that share a limit.
@@ -191,8 +201,16 @@ impl Review {
         let has_room =
             usage.messages < TRACKED_PER_GROUP_MAX && usage.alerts < TRACKED_ALERTS_PER_GROUP_MAX;
         // A later summary is about other alerts, so it displaces no earlier one.
-        let fits = has_room || usage.messages < 2 || *message.key.group_key == *SUMMARY_KEY;
-        if fits && self.tracked.len() < TRACKED_MAX && is_needed(cx, id, &message) {
+        let is_summary = [SUMMARY_KEY, OLD_PAGES_KEY].contains(&&*message.key.group_key);
+        let fits = has_room || usage.messages < 2 || is_summary;
+        // A failed receipt shows that the next message about a resolved alert is its last attempt.
+        let precedes_awaited = message.failed().next().is_some()
+            && hashes_of(&message).any(|hash| self.awaited.contains(&hash));
+        let stays = precedes_awaited || is_needed(cx, id, &message);
+        if fits && self.tracked.len() < TRACKED_MAX && stays {
+            if message.awaits_receipt() {
+                self.awaited.extend(hashes_of(&message));
+            }
             usage.messages += 1;
             usage.alerts += message.alerts.len();
             let is_newest = message.as_of == usage.newest;

@@ -5,7 +5,7 @@ use alloc::{collections::BTreeMap, vec::Vec};
 use crate::{
     delivery::Plan,
     digest_key::SUMMARY_KEY,
-    label::Labels,
+    engine::notifier::facts::limit_marks::shared,
     nflog::{Reason, hashes::sorted},
     notify::{News, NewsKind, Notification, NotificationAlert},
 };
@@ -73,9 +73,4 @@ pub(super) fn merge<'a>(parts: impl Iterator<Item = Part<'a>>) -> Option<Merged>
     news.acknowledged.sort_unstable();
     news.acknowledged.dedup();
     Some(Merged { notification: summary, news, reason })
-}
-
-/// Returns the labels that have the same value in both sets.
-fn shared(a: &Labels, b: &Labels) -> Labels {
-    Labels::from_pairs(a.iter().filter(|(name, value)| b.get(name) == Some(value)))
 }
