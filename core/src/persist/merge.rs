@@ -40,7 +40,13 @@ impl Recovery {
     /// `retention` is how long an expired silence is kept.
     pub fn merge(&mut self, files: &AlertmanagerFiles, retention: Duration) {
         let last_run = LastRun::find(&self.saved.groups);
-        let written_at = last_run.map_or(files.state_modified, |run| run.until);
+        let written_at = match last_run {
+            Some(run) => run.until,
+            // The start has failed, as it does while Alertmanager still has the port. That writes
+            // its older changes later, and campana has forgotten nothing.
+            None if self.is_only_imported() => Timestamp::EPOCH,
+            None => files.state_modified,
+        };
         let changes = self.merge_silences(files, written_at, retention)
             + self.merge_nflog(&files.nflog, written_at);
         if changes == 0 {
@@ -52,6 +58,11 @@ impl Recovery {
         let covered = self.saved.oldest..self.saved.journal;
         self.steps.extend(covered.map(|generation| Step::Remove(file_name(generation))));
         self.saved.oldest = self.saved.journal;
+    }
+
+    /// Returns whether no server has run with the state since it was imported.
+    fn is_only_imported(&self) -> bool {
+        self.saved.journal == 1 && self.saved.alerts.is_empty() && self.saved.groups.is_empty()
     }
 
     /// Returns the number of changed silences.

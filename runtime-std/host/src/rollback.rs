@@ -80,14 +80,17 @@ pub(crate) fn is_alertmanager_file(name: &str) -> bool {
     [SILENCES, NFLOG].contains(&stem)
 }
 
-/// Replaces a file. Root gives it to the owner of the directory, as whom Alertmanager runs.
+/// Replaces a file, and gives it to the user and group as whom Alertmanager runs, because others
+/// cannot read it. Those own its files, or else the directory.
 fn save(directory: &Path, name: &str, bytes: &[u8]) -> Result<(), String> {
+    let paths = [directory.join(SILENCES), directory.join(NFLOG), directory.into()];
+    let owners = Vec::from_iter(paths.iter().filter_map(|path| fs::metadata(path).ok()));
     files::save(&directory.to_string_lossy(), name, bytes)?;
-    if rustix::process::geteuid().is_root()
-        && let Ok(owner) = fs::metadata(directory)
-    {
-        // Some file systems have fixed owners.
-        lchown(directory.join(name), Some(owner.uid()), Some(owner.gid())).ok();
+    // Root's files are copies, or those of an Alertmanager that can read any.
+    if let Some(owner) = owners.iter().find(|owner| owner.uid() != 0).or(owners.last()) {
+        let user = rustix::process::geteuid().is_root().then(|| owner.uid());
+        // Only a member may give a file to a group, and some file systems have fixed owners.
+        lchown(directory.join(name), user, Some(owner.gid())).ok();
     }
     Ok(())
 }

@@ -126,6 +126,25 @@ fn a_start_merges_only_later_changes_and_keeps_them_through_a_crash() {
 }
 
 #[test]
+fn a_start_while_alertmanager_has_the_port_loses_no_silence() {
+    let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
+    let directory = directory.path();
+    let [own, other] = ["data", "other"].map(|name| forgetful(&campana, directory, name));
+    // Another server and its export stand in for Alertmanager, whose file lacks its last change.
+    fs::create_dir(directory.join("data")).expect("it is new");
+    fs::write(directory.join("data/silences"), "").expect("writable");
+    let mut server = other.start();
+    let id = add_silence(&server);
+    let same_port = own.clone().flags([format!("--web.listen-address={}", server.address())]);
+    assert!(same_port.try_start().expect_err("the port is taken").contains("in use"));
+    assert_eq!(server.stop(), Ok(0));
+    let export = ["--storage.path=other", "--storage.export=data"];
+    Output::of(Command::new(&campana).current_dir(directory).args(export)).success();
+    let kept = silences(&own.start());
+    assert!(kept.len() == 1 && kept[0]["id"] == id, "{kept:?}");
+}
+
+#[test]
 #[ignore = "needs Alertmanager"]
 fn a_silence_that_alertmanager_has_expired_and_forgotten_stays_away() {
     let directory = campana_tests::tempdir();
