@@ -179,6 +179,7 @@ impl<'a> Client<'a> {
         redactor.add(self.key);
         redactor.add(self.refresh);
         redactor.add_url(&config.token_url);
+        redactor.add_path_keys(&config.token_url);
         let params = config.endpoint_params.iter().map(|(_, value)| value);
         params.filter(|value| may_be_key(value)).for_each(|value| redactor.add(value));
         let url = url::usable(&config.token_url).map_err(RequestError::Url)?;

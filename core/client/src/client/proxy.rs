@@ -15,7 +15,7 @@ use alloc::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use self::exceptions::Exceptions;
-use super::{Environment, Secret, http::ProxyConfig, url::decode};
+use super::{Environment, Secret, http::ProxyConfig, redactor::may_be_key, url::decode};
 use crate::wire::url::{split_authority, split_host_port, split_userinfo};
 
 /// The rules that select the proxy for a request.
@@ -117,7 +117,9 @@ impl Proxies {
     pub(super) fn secrets(&self) -> impl Iterator<Item = &str> {
         let proxies = self.http.iter().chain(&self.https);
         proxies.flat_map(|proxy| {
-            let user = proxy.user.iter().map(|(_, password)| password);
+            let names = proxy.user.iter().map(|(name, _)| name);
+            let passwords = proxy.user.iter().map(|(_, password)| password);
+            let user = names.filter(|name| may_be_key(name.expose())).chain(passwords);
             user.chain(proxy.connect_header.iter().map(|(_, value)| value)).map(Secret::expose)
         })
     }

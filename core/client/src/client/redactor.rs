@@ -61,6 +61,27 @@ impl Redactor {
         }
     }
 
+    /// Adds the segments of a URL's path that may be keys, as the last one of a webhook is.
+    pub(crate) fn add_path_keys(&mut self, url: &str) {
+        let Some((_, rest)) = url.split_once("://") else { return };
+        let (authority, tail) = split_authority(rest);
+        let path = tail.split(['?', '#']).next().unwrap_or_default();
+        // The host is no secret, and connection errors need it.
+        let is_key = |segment: &&str| may_be_key(segment) && !authority.contains(*segment);
+        for segment in path.split('/').filter(is_key) {
+            self.add(segment);
+            if segment.contains('%') {
+                self.add(&decode(segment.as_bytes()));
+            }
+        }
+    }
+
+    /// Adds the words of a header value that may be keys, such as the one after `Bearer`.
+    pub(crate) fn add_header_keys(&mut self, value: &str) {
+        let words = value.split([' ', ',', ';', '=', '"']).filter(|word| may_be_key(word));
+        words.filter(|word| *word != "Bearer").for_each(|word| self.add(word));
+    }
+
     /// Adds the secrets of another redactor.
     #[doc(hidden)]
     pub fn add_all(&mut self, other: &Self) {

@@ -14,7 +14,7 @@ use super::{
     http::{Auth, TextSource},
     outcome::fail,
     proxy::Proxies,
-    redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, may_be_key, shorten},
+    redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
     url::Target,
 };
 use crate::time::Timestamp;
@@ -39,6 +39,8 @@ pub struct Request {
     pub body: Vec<u8>,
     /// Secrets in the request to redact from error messages, even if the server echoes them.
     pub secrets: Vec<Secret>,
+    /// Whether errors may quote the segments of the path, because they are names and not keys.
+    pub has_public_path: bool,
     /// The integration's timeout for one attempt.
     pub timeout: Option<Duration>,
     /// The prefix of error messages, including the trailing space.
@@ -61,6 +63,7 @@ impl Request {
             headers: Vec::new(),
             body: Vec::new(),
             secrets: Vec::new(),
+            has_public_path: false,
             timeout: None,
             prefix: String::new(),
             retries_transport: true,
@@ -128,6 +131,9 @@ pub fn exchange(
     let http = sender.http;
     redactor.add_url(request.url.expose());
     redactor.add_url(&target.url);
+    if !request.has_public_path {
+        redactor.add_path_keys(&target.url);
+    }
     request.secrets.iter().for_each(|secret| redactor.add(secret.expose()));
     let mut headers: Vec<(Arc<str>, Secret)> = Vec::with_capacity(3 + http.headers.len());
     if !request.content_type.is_empty() {
@@ -263,15 +269,17 @@ fn add_configured(
     for (name, header) in &http.headers {
         let name: Arc<str> = canonical(name).into();
         for value in &header.values {
-            value.split(' ').filter(|word| may_be_key(word)).for_each(|word| redactor.add(word));
+            redactor.add_header_keys(value);
             headers.push((name.clone(), Secret::new(value.clone())));
         }
         for secret in &header.secrets {
             redactor.add(secret.expose());
+            redactor.add_header_keys(secret.expose());
             headers.push((name.clone(), secret.clone()));
         }
         for path in &header.files {
             redactor.add(files.content(path));
+            redactor.add_header_keys(files.content(path));
             headers.push((name.clone(), Secret::new(files.content(path))));
         }
     }

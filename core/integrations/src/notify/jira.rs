@@ -123,6 +123,8 @@ impl JiraConfig {
             None => Request::new(method, url),
         };
         request.user_agent = Some("Go-http-client/1.1");
+        // Errors name the issue, whose key is in the path.
+        request.has_public_path = true;
         // After a transport error the outcome is unknown, and a retry could create duplicates.
         request.retries_transport = false;
         request.header("Accept-Language", "en")

@@ -276,6 +276,7 @@ impl Service for TelegramConfig {
         let token = context.inline_or_file(&self.bot_token, &self.bot_token_file);
         let api = self.api_url.0.trim_end_matches('/');
         let mut request = Request::post_json(format!("{api}/bot{token}/sendMessage"), body.done());
+        request.secrets.push(Secret::new(token));
         request.reads_answer = true;
         request.timeout = self.timeout.limit();
         request.user_agent = Some("Go-http-client/1.1");

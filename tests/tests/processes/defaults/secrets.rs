@@ -27,6 +27,9 @@ const NUMBER: &str = "5555550101";
 /// Rejects a request, and quotes its parts one by one.
 fn echo(request: &Received) -> String {
     let parts = request.line.split(['/', '?', '&', '=', ' ']).chain(request.all("x-key"));
+    let proxy_user = request.header("proxy-authorization").map(|_| "s3cret-u");
+    let parts = parts.flat_map(|part| part.split([' ', ';', '='])).chain(proxy_user);
+    let parts = parts.map(|part| part.trim_start_matches("bot"));
     let parts = parts.chain(request.body.split(['"', '&', '=']));
     let markers = parts.filter(|part| [SECRET, PRIVATE, NUMBER].iter().any(|it| part.contains(it)));
     response("400 Bad Request", "", &format!("unknown {}", Vec::from_iter(markers).join(" ")))
@@ -44,7 +47,7 @@ fn marked_files(service: &Server, chat: &Sink) -> [Value; 2] {
         keys["url"] = base.clone().into();
         json!({"webhook_configs": [keys]})
     };
-    let header = json!({"X-Key": {"values": ["pr1vate-header"], "secrets": ["s3cret-header"]}});
+    let header = json!({"X-Key": {"values": ["pr1vate-header"], "secrets": ["Bearer s3cret-header", "id=s3cret-cookie; a=b"]}});
     let oauth2 = json!({"client_id": "c", "client_secret": "s3cret-client", "token_url": url("token"),
         "endpoint_params": {"password": "pr1vate-grant"}});
     let sigv4 = json!({"region": "r", "access_key": "a", "secret_key": "s3cret-aws"});
@@ -55,6 +58,9 @@ fn marked_files(service: &Server, chat: &Sink) -> [Value; 2] {
         hook(json!({"http_config": {"proxy_url": url("proxy")}})),
         json!({"pagerduty_configs": [{"url": url("pd"), "routing_key": "k",
             "details": {"key": "pr1vate-details"}}]}),
+        json!({"webhook_configs": [{"url": format!("{base}/hooks/s3cret-hook")}]}),
+        json!({"slack_configs": [{"api_url": format!("{base}/T1/s3cret-slack")}]}),
+        json!({"telegram_configs": [{"api_url": base, "bot_token": "s3cret-bot", "chat_id": 1}]}),
         json!({"sns_configs": [{"api_url": url("sns"), "topic_arn": "t", "sigv4": sigv4}]}),
         json!({"email_configs": [{"to": "a@b", "from": "a@b", "smarthost": "127.0.0.1:1",
             "headers": {"X-Key": "pr1vate-mail"}}]}),
