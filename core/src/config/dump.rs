@@ -55,6 +55,9 @@ pub(super) fn dump(file: &File, options: &OptionsByName) -> String {
     list("mute_time_intervals", file.mute_time_intervals.iter().map(interval).collect());
     list("time_intervals", file.time_intervals.iter().map(interval).collect());
     if let Some(tracing) = &file.tracing {
+        let mut tracing = tracing.clone();
+        // Collectors are often documented with a URL that has a key.
+        tracing.endpoint = redact(&tracing.endpoint);
         fields.put("tracing", tracing.print());
     }
     if let Some(recorder) = file.event_recorder.as_ref().filter(|recorder| !recorder.is_zero()) {

@@ -104,7 +104,7 @@ fn mask(place: &Place<'_>, node: &mut Node, hidden: &mut BTreeSet<String>) {
         hidden.extend((text.len() >= VALUE_BYTES_MIN).then(|| text.to_string()));
         set(node, MASK);
     } else if (Syntax::of(place.section, place.key).is_some_and(Syntax::is_url)
-        || place.key.name == "audience")
+        || matches!(place.key.name, "audience" | "endpoint"))
         // Some of Slack's settings load only with this public URL.
         && text != Syntax::SlackUrl.placeholder(0)
     {

@@ -17,6 +17,7 @@ use crate::operations::wait;
 campana_tests::on_both! {
     no_output_has_a_secret_and_only_admins_see_more,
     another_host_gets_no_secret_header,
+    a_url_as_the_tracing_endpoint_is_masked,
 }
 
 /// The beginning of the values that nobody sees, and of those that only admins see.
@@ -187,6 +188,25 @@ fn another_host_gets_no_secret_header(executable: &Path) {
         assert_lacks("the redirect", &request.headers.join("\n"), &[SECRET]);
         assert_eq!(request.header("content-type"), Some("application/json"));
     }
+}
+
+fn a_url_as_the_tracing_endpoint_is_masked(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let collector = Server::start(Tls::None, echo);
+    let endpoint = format!("{SECRET}:{SECRET}@{}/{PRIVATE}?key={SECRET}", collector.address());
+    let tracing = json!({"client_type": "http", "endpoint": endpoint, "insecure": true,
+        "sampling_fraction": 1});
+    let config =
+        json!({"route": {"receiver": "r"}, "receivers": [{"name": "r"}], "tracing": tracing});
+    write(&directory, "more.yml", "access: {anonymous: [read, post]}");
+    let launcher = Launcher::new(executable, &directory).config(&config.to_string());
+    let mut server = launcher.flags([EXTENSIONS_FLAG]).start();
+    post_alert(&server, "A");
+    let status = request(&server, "GET", "/api/v2/status").text();
+    assert!(status.contains(&collector.address().to_string()), "{status}");
+    assert_lacks("the status", &status, &[SECRET, PRIVATE]);
+    assert_eq!(server.stop(), Ok(0));
+    assert_lacks("the log", &server.log().join("\n"), &[SECRET]);
 }
 
 #[test]
