@@ -21,6 +21,7 @@ mod invisible;
 pub(crate) mod lint;
 mod load;
 mod location;
+pub(crate) mod outline;
 pub mod parts;
 pub mod raw;
 mod reader_view;
@@ -143,6 +144,8 @@ pub struct Config {
     pub(crate) expanded: Redactor,
     /// The index of each receiver.
     receiver_indexes: Map<Arc<str>, usize>,
+    /// The receivers as the files have them, for the comparison with other configurations.
+    pub(crate) outline: Arc<outline::Outline>,
     /// The `limit` of the receivers that have one.
     pub(crate) limits: BTreeMap<String, Limit>,
     /// Whether each template file has any template.

@@ -1010,6 +1010,7 @@ impl Engine {
             pending: self.nflog.share_pending(),
             old_pages: self.nflog.old_pages().clone(),
             retention: self.settings.data_retention,
+            known_config: self.nflog.known_config().cloned(),
             records: self.records.snapshot(),
             groups: self.state.groups().snapshot(),
             config: self.state.config().clone(),

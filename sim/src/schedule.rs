@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::config::name as receiver_name;
 pub use self::{
     actions::{Acknowledgement, Alert, Beat, Escalation, Post, Selector, Silence, Timestamps},
-    config::{BEGINS_AT, Config, Layout, Settings},
+    config::{BEGINS_AT, Config, Layout, NEW_PATH, Settings},
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
     posts::{Ending, Sender},
     rota::Rota,

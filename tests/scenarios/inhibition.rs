@@ -12,7 +12,7 @@ pub(crate) fn all() -> Vec<Scenario> {
         a_plain_source_inhibits_an_alert_of_both_sides,
         a_plain_source_is_not_hidden_by_a_later_one_of_both_sides,
         one_of_two_sources_is_enough,
-        an_inhibited_resolution_is_not_notified,
+        an_inhibited_resolution_is_notified,
         a_silenced_source_still_inhibits,
         rules_are_not_chained,
     ]
@@ -130,7 +130,7 @@ fn one_of_two_sources_is_enough(s: Scenario) -> Scenario {
         .until(3.6)
 }
 
-fn an_inhibited_resolution_is_not_notified(s: Scenario) -> Scenario {
+fn an_inhibited_resolution_is_notified(s: Scenario) -> Scenario {
     s.config(config(DOWN_MUTES_SLOW))
         .at(0.0)
         .post([alert("Slow").label("host", "a")])
@@ -140,6 +140,9 @@ fn an_inhibited_resolution_is_not_notified(s: Scenario) -> Scenario {
         .expect("default", at(2.4), firing(["Down a"]))
         .at(1.9)
         .resolve([alert("Slow").label("host", "a")])
+        .expect("default", at(3.0), resolved(["Slow a"]))
+        .ours()
+        .differs_on_oracle("it mutes resolutions too")
         .at(3.5)
         .resolve([alert("Down").label("host", "a")])
         .expect("default", at(4.4), resolved(["Down a"]))

@@ -323,6 +323,8 @@ fn play(executable: &Path, schedule: &Schedule) -> Vec<Attempt> {
     let spawn = |member: usize| {
         let config = directory.path().join(format!("{member}.yml"));
         let text = schedule.main_file(&schedule.config, |_| format!("http://{address}/{member}"));
+        // Alertmanager behaves like that, and lacks the key.
+        let text = text.replace("  resolve_muted: false\n", "");
         fs::write(&config, text).expect("a writable directory");
         Launcher::new(executable, &directory)
             .path("--config.file", &config)

@@ -113,6 +113,8 @@ fn refiring_after_a_silenced_resolution_is_notified(s: Scenario) -> Scenario {
         .silence(silence("quiet", [eq("alertname", "A")]))
         .at(1.8)
         .resolve([alert("A")])
+        .expect("default", at(3.0), resolved(["A"]))
+        .ours()
         .at(3.5)
         .expire_silence("quiet")
         .at(3.7)

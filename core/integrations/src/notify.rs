@@ -16,6 +16,7 @@ pub mod fixture;
 #[doc(hidden)]
 pub mod follow;
 pub mod global;
+mod incidents;
 pub mod integration;
 pub mod job;
 pub mod json;
@@ -124,8 +125,9 @@ use registry;
 
 pub use self::{
     attempt::{Attempt, Step},
-    destination::host_of,
+    destination::{Destination, host_of},
     global::Global,
+    incidents::Incidents,
     integration::{Integration, Kind},
     job::{Job, Notification, NotificationAlert},
     news::{News, NewsKind},

@@ -135,8 +135,8 @@ pub(super) fn receiver(raw: &Receiver, options: Option<&ReceiverOptions>) -> Out
         }
         fields.put("on_failure", own.done());
     }
-    if raw.resolve_muted {
-        fields.put("resolve_muted", Out::boolean(true));
+    if let Some(resolve_muted) = raw.resolve_muted {
+        fields.put("resolve_muted", Out::boolean(resolve_muted));
     }
     options.inspect(|it| it.print(&mut fields));
     fields.done()

@@ -26,6 +26,7 @@ impl Config {
         Self {
             receiver_indexes: index_receivers(&receivers),
             receivers,
+            outline: self.outline.clone(),
             tree: self.tree.clone(),
             intervals: self.intervals.clone(),
             extensions: self.extensions.excerpt(),

@@ -309,12 +309,6 @@ impl File {
         self.fail_check(self.schedules.missed(&settings.schedules, main));
         self.fail_check(self.schedules.zoneless_intervals(&settings.schedules, main));
         self.warnings.extend(schedules::misplaced_limits(main, options));
-        self.warnings.extend(escalations::invisible_steps(
-            &settings.escalations,
-            &self.receiver_names,
-            main,
-            &settings.schedules,
-        ));
         settings.steps = StepTable::new(&settings.escalations, &settings.schedules);
         settings.original = self.print(printed).into();
         settings

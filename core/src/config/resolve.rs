@@ -86,7 +86,9 @@ pub(super) fn resolve(
     }
     let receivers: Vec<Receiver> =
         file.receivers.iter().map(|raw| build_receiver(raw, used.contains(&*raw.name))).collect();
+    let integrations = receivers.iter().map(|receiver| (&receiver.name, &receiver.integrations));
     Ok(Config {
+        outline: Arc::new(super::outline::Outline::new(&tree, integrations)),
         receiver_indexes: super::index_receivers(&receivers),
         original,
         hash: 0,
@@ -373,13 +375,7 @@ fn build_receiver(raw: &receiver::Receiver, used: bool) -> Receiver {
     let mut next = BTreeMap::new();
     for entry in &raw.entries {
         let index = next.entry(entry.kind.name()).or_insert(0_u32);
-        integrations.push(Arc::new(Integration {
-            name: entry.kind.name(),
-            kind: entry.kind.clone(),
-            index: *index,
-            send_resolved: entry.kind.send_resolved(),
-            http: Arc::new(entry.kind.http()),
-        }));
+        integrations.push(Arc::new(Integration::new(entry.kind.clone(), *index)));
         *index += 1;
     }
     let name: Arc<str> = Arc::from(&*raw.name);
@@ -388,5 +384,6 @@ fn build_receiver(raw: &receiver::Receiver, used: bool) -> Receiver {
         receiver: Arc::from(&*it.receiver),
         after: it.after.unwrap_or(FALLBACK_AFTER),
     });
-    Receiver { name, labels, resolve_muted: raw.resolve_muted, on_failure, integrations, used }
+    let resolve_muted = raw.resolve_muted.unwrap_or(true);
+    Receiver { name, labels, resolve_muted, on_failure, integrations, used }
 }

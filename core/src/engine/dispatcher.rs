@@ -117,17 +117,13 @@ pub(super) fn mute<'r>(
 ) -> Flush<'r> {
     let mut closing = Vec::new();
     if let Some(receiver) = receiver.filter(|receiver| receiver.resolve_muted) {
-        let keys: Vec<_> = receiver
-            .integrations
-            .iter()
-            .map(|integration| integration.log_key(group_key, &receiver.name))
-            .collect();
+        let keys = || receiver.log_keys(group_key.clone());
         let closes = |id: &AlertId| {
             let entry = state.alert(*id);
             // While it is pending it would be sent as firing, which muting must prevent.
             entry.alert.is_resolved(state.now.wall)
-                && keys.iter().any(|key| log.may_be_firing(key, entry.nflog_hash))
-                && !keys.iter().any(|key| log.backlog(key).has_page(entry.nflog_hash))
+                && keys().any(|key| log.may_be_firing(&key, entry.nflog_hash))
+                && !keys().any(|key| log.backlog(&key).has_page(entry.nflog_hash))
         };
         closing.extend(alerts.iter().copied().filter(closes));
     }

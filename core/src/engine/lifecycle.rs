@@ -12,7 +12,9 @@ use super::{
     effects::Effects,
     history,
     naming::integration_name,
-    notification_log::{Abandoned, MovedPending, NotificationLog, ReturnedEntries},
+    notification_log::{
+        Abandoned, KnownConfig, MovedPending, Mover, NotificationLog, ReturnedEntries,
+    },
     notifier::Notifier,
     observation::Observation,
     observers::Observers,
@@ -37,7 +39,7 @@ use crate::{
     event::{Event, Part},
     group::{self, FlushInProgress, Groups},
     history::{
-        detail::{self, AlertState, Timer},
+        detail::{self, AlertState, Detail, Redirected, Timer},
         script::{Failure, LONG, Restart, RunningState},
     },
     id::{AlertId, CallId, GroupId},
@@ -57,8 +59,11 @@ use crate::{
 impl Engine {
     /// Creates an engine. Drain [`poll`](Self::poll) before the first input.
     pub fn new(now: Now, start: Start) -> Self {
-        let Start { settings, external_url, hostname, config, gossip, saved, seed, files_max } =
+        let Start { settings, external_url, hostname, config, gossip, mut saved, seed, files_max } =
             start;
+        // If Alertmanager has run since, its configuration was the last one, and is unknown.
+        let last_config =
+            KnownConfig::extract(&mut saved.nflog).filter(|_| saved.merged_after.is_none());
 
         let user_agent = format!("Alertmanager/{}", metrics::Build::this().compatible);
         let rng = |stream| Rng::new(seed, stream);
@@ -95,7 +100,7 @@ impl Engine {
         engine.notifier.configure(now.instant, &config);
         engine.observers.configure(now, &config, &engine.settings, &mut engine.effects);
         engine.report(now, &Observation::Started);
-        let abandoned = engine.restore(now, saved);
+        let (abandoned, redirected) = engine.restore(now, saved, last_config);
         engine.note_run_length(now);
         engine.on_call.start(&engine.state.lend(now), &mut engine.records);
         let Parts { cx, notifier, .. } = engine.parts(now);
@@ -114,14 +119,21 @@ impl Engine {
         for alerts in &abandoned {
             engine.report(now, &Observation::Abandoned(alerts));
         }
+        engine.report_redirected(now, redirected);
         for capability in engine.settings.capabilities.clone() {
             engine.enable(capability);
         }
         engine
     }
 
-    /// Restores the saved state, and returns the pending alerts whose integration no longer exists.
-    fn restore(&mut self, now: Now, mut saved: Saved) -> Vec<Abandoned> {
+    /// Restores the saved state. The differences from the `last_config` have the effects of a
+    /// reload. Returns the pending alerts that nobody can get, and the new destinations.
+    fn restore(
+        &mut self,
+        now: Now,
+        mut saved: Saved,
+        last_config: Option<KnownConfig>,
+    ) -> (Vec<Abandoned>, Vec<Redirected>) {
         self.observers.restore_health(saved.health);
         let counts = [
             (Part::Silences, saved.silences.len()),
@@ -149,11 +161,18 @@ impl Engine {
         self.records = OnCallStore::extract(&mut saved.nflog, self.settings.data_retention);
         self.remove_shortened_silences(now);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
+        self.nflog.mark_refired(now.wall, |_| true);
+        let outline = self.state.config().outline.clone();
+        let is_stored = last_config.is_some();
+        let last_config = last_config.unwrap_or_else(|| KnownConfig::new(outline.clone()));
+        let last_outline = last_config.outline.clone();
+        self.nflog.set_known_config(last_config, is_stored);
+        let mover = if self.replication.has_peers() { Mover::ThisMember } else { Mover::Alone };
+        let redirected = self.nflog.follow_integrations(now.wall, &outline, mover);
         let logged_at =
             self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);
         // Like those of a peer, Alertmanager's entries are newer than the stored alerts.
         let logged_at = saved.merged_after.unwrap_or(logged_at);
-        self.nflog.mark_refired(now.wall, |_| true);
         let RestoredAlerts { ids: restored, stopped_at } =
             self.state.restore_alerts(now.wall, saved.alerts, &saved.groups, logged_at);
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
@@ -170,6 +189,11 @@ impl Engine {
         // Alerts that are unknown here may be known to peers.
         let checks_absent = has_alerts && self.settings.cluster.peers.is_empty();
         self.state.adopt_entries(now, &ended, &mut self.nflog, checks_absent, &mut self.effects);
+        if last_outline != outline {
+            let state = self.state.lend(now);
+            let log = &mut self.nflog;
+            ReturnedEntries::find(&state, log, &last_outline).distrust(&state, log, usize::MAX);
+        }
         if self.nflog.has_changes() {
             self.drain(now, Scope::Changes);
         }
@@ -181,7 +205,13 @@ impl Engine {
             let duration = Duration::ZERO;
             self.effects.log(Event::Restored { part, entries: entries as u64, duration });
         }
-        abandoned
+        (abandoned, redirected)
+    }
+
+    fn report_redirected(&mut self, now: Now, integrations: Vec<Redirected>) {
+        if !integrations.is_empty() {
+            self.report(now, &Observation::Noted(&Detail::Redirected(integrations)));
+        }
     }
 
     /// Extends the alerts that were firing when the process stopped running, at a start or after a
@@ -286,7 +316,7 @@ impl Engine {
             self.state.inherit(now, &old_routes, &mut self.nflog, has_peers, &mut self.effects);
             let state = self.state.lend(now);
             let log = &mut self.nflog;
-            ReturnedEntries::find(&state, log, &old).distrust(&state, log, usize::MAX);
+            ReturnedEntries::find(&state, log, &old.outline).distrust(&state, log, usize::MAX);
             self.continue_notifications(now, &old, true);
             for id in self.state.groups_not_in(now, &old_groups) {
                 self.note_group(now, id);
@@ -334,8 +364,13 @@ impl Engine {
     fn continue_notifications(&mut self, now: Now, old: &Config, is_regrouped: bool) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         notifier.continue_deliveries(&mut cx);
-        let position = if cx.has_peers() { cx.cluster.map(Cluster::position) } else { None };
-        cx.log.follow_integrations(now.wall, old, cx.state.config, position);
+        let mover = match cx.cluster.filter(|_| cx.has_peers()).map(Cluster::position) {
+            None => Mover::Alone,
+            Some(0) => Mover::ThisMember,
+            Some(_) => Mover::FirstMember,
+        };
+        let redirected = cx.log.follow_integrations(now.wall, &cx.state.config.outline, mover);
+        self.report_redirected(now, redirected);
         for alerts in &self.move_pending(now, is_regrouped) {
             self.report(now, &Observation::Abandoned(alerts));
         }
@@ -445,6 +480,9 @@ impl Engine {
         engine.disable_heartbeats();
         engine.state.continue_from(view, Groups::default());
         engine.nflog = NotificationLog::new(view.nflog.clone(), engine.settings.data_retention);
+        engine
+            .nflog
+            .set_known_config(KnownConfig::new(engine.state.config().outline.clone()), true);
         engine.records = view.trail.outlook.records.clone();
         engine.dispatcher.start(view.at.wall, &engine.state);
         engine
@@ -556,6 +594,7 @@ impl Engine {
         self.storage.schedule_mut().set_next_rounds(rounds);
         let retention = self.settings.data_retention;
         self.nflog = NotificationLog::new(Log::new(retention), retention);
+        self.nflog.set_known_config(KnownConfig::new(self.state.config().outline.clone()), true);
         let mut entries = restart.saved.nflog.clone();
         self.records = OnCallStore::extract(&mut entries, self.settings.data_retention);
         self.nflog.restore(entries, false);
@@ -669,6 +708,12 @@ impl Engine {
             self.continue_notifications(now, &self.state.config().clone(), false);
         }
         self.state.flush_receivers(now, |receiver| changed.contains(receiver));
+    }
+
+    /// Makes the firing alerts due again for the integrations that have got new destinations.
+    pub(crate) fn replay_redirection(&mut self, now: Now, integrations: &[Redirected]) {
+        self.nflog.replay_redirection(now.wall, integrations);
+        self.drain(now, Scope::Changes);
     }
 
     /// Ends the wait for the cluster.

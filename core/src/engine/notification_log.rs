@@ -7,9 +7,12 @@
 //! it firing.
 
 mod backlog;
+mod destinations;
 mod inherit;
+mod known_config;
 mod ledger;
 mod old_pages;
+mod pairing;
 mod positions;
 mod refired;
 mod relocate;
@@ -28,12 +31,14 @@ use core::{cell::Cell, ops::Range, time::Duration};
 pub(super) use self::{
     backlog::Backlog,
     inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration, keys_like},
+    known_config::KnownConfig,
     ledger::Cause,
     old_pages::{OLD_PAGES_MAX, OldPage, OldPages, Origin, Stage, old_pages_key, page_id},
+    positions::Mover,
     relocate::MovedPending,
     returned::ReturnedEntries,
 };
-use self::{ledger::Ledger, refired::Refired, successor::Successor};
+use self::{destinations::reach_after, ledger::Ledger, refired::Refired, successor::Successor};
 use crate::{
     alert::{
         self,
@@ -48,7 +53,7 @@ use crate::{
         notified::{self, Deferred, next},
         reconcile,
     },
-    notify::NotificationAlert,
+    notify::{Destination, NotificationAlert},
     time::Timestamp,
 };
 
@@ -64,6 +69,11 @@ const ENTRY_STEP: Duration = notified::SAME_WITHIN.saturating_mul(10);
 /// For how long a revised entry lasts at least. Peers refuse one that has expired, and would
 /// continue from the old version.
 const REVISION_LIFE_MIN: Duration = Duration::from_secs(120);
+
+/// How far apart the members can reload one change without a duplicate, or without a lost page if
+/// entries do not name their destinations. In Kubernetes, a file takes a minute or two to reach
+/// every pod.
+const RELOAD_SPREAD_MAX: Duration = Duration::from_secs(5 * 60);
 
 /// The log entries, the pending notifications, and the changes to journal and gossip.
 #[derive(Clone, Debug)]
@@ -83,6 +93,8 @@ pub(super) struct NotificationLog {
     has_had_deferred: bool,
     /// Since when an entry has deferred recipients that this member's integration lacks.
     foreign_since: BTreeMap<Key, Timestamp>,
+    known_config: Option<Arc<KnownConfig>>,
+    is_config_unstored: bool,
 }
 
 /// The unconfirmed alerts of an entry that are not in its group, and since when that is known.
@@ -164,6 +176,8 @@ impl NotificationLog {
             refired: Refired::default(),
             has_had_deferred,
             foreign_since: BTreeMap::new(),
+            known_config: None,
+            is_config_unstored: false,
             entries,
             ledger: Ledger::default(),
             old_pages: OldPages::default(),
@@ -329,11 +343,14 @@ impl NotificationLog {
             .zip(plan.basis.entry)
             .is_some_and(|(stored, seen)| notified::is_same(stored, seen));
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
+        let has_reach = old.and_then(Notified::reach).is_some();
+        let elsewhere = if has_reach { self.sent_elsewhere(key) } else { Vec::new() };
         let departed = self.departed.remove(key);
         let successor = Successor {
             plan,
             old,
             pending: self.ledger.pending().get(key).map_or(&[], |pending| &pending.alerts),
+            elsewhere: &elsewhere,
             departed: departed.as_ref(),
             at,
             has_peers,
@@ -355,6 +372,8 @@ impl NotificationLog {
                 None => Vec::new(),
             };
             notes.lineage = notified::lineage(at, &known);
+            let Destination { fingerprint, places, .. } = &plan.integration.destination;
+            notes.reach = Some(reach_after(old, &plan.hashes.firing, *fingerprint, places));
         }
         let resolved = plan.hashes.resolved.clone();
         // The entry that was written after the decision to send this notification, if any.
@@ -379,6 +398,7 @@ impl NotificationLog {
                 let theirs = peer.notes_mut();
                 theirs.kept = notes.kept;
                 theirs.carried = notes.carried;
+                theirs.reach = notes.reach;
                 Some(peer)
             }
             unseen => {
@@ -516,7 +536,7 @@ impl NotificationLog {
     }
 
     /// Writes an entry if it wins, and returns whether it did. Its firing alerts are no longer
-    /// pending.
+    /// pending, unless it is another destination's.
     pub(super) fn put(
         &mut self,
         now: Timestamp,
@@ -537,6 +557,9 @@ impl NotificationLog {
                         .is_some_and(|(before, after)| notified::is_same(before, after))
             };
             firing = firing.iter().copied().filter(|hash| !is_carried(*hash)).collect();
+        }
+        if self.pending(key).is_some() && self.unreached_places(key, &entry).is_some() {
+            firing = Arc::default();
         }
         self.has_had_deferred |= has_deferred(&entry);
         if entry.expires_at < now || !self.entries.put(key.clone(), entry) {

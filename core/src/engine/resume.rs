@@ -3,7 +3,10 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{notification_log::OldPages, state::Downtime};
+use super::{
+    notification_log::{KnownConfig, OldPages},
+    state::Downtime,
+};
 use crate::{
     config::Config,
     cow::{Snapshot, Sorted},
@@ -26,6 +29,7 @@ pub struct Checkpoint {
     pub(super) pending: Sorted<Key, Pending>,
     pub(super) old_pages: OldPages,
     pub(super) retention: Duration,
+    pub(super) known_config: Option<Arc<KnownConfig>>,
     pub(super) records: OnCallSnapshot,
     pub(super) groups: Snapshot<Group>,
     pub(super) config: Arc<Config>,
@@ -35,7 +39,17 @@ pub struct Checkpoint {
 impl Checkpoint {
     /// Encodes the file.
     pub fn encode(self) -> Vec<u8> {
-        let Self { image, pending, old_pages, retention, records, groups, config, now } = self;
+        let Self {
+            image,
+            pending,
+            old_pages,
+            retention,
+            known_config,
+            records,
+            groups,
+            config,
+            now,
+        } = self;
         let mut states = Vec::with_capacity(image.groups.len() + groups.len());
         states.extend(&image.groups);
         states.extend(Downtime::own_ends(&image.alerts));
@@ -43,8 +57,13 @@ impl Checkpoint {
         let pending = pending.iter().map(|(key, pending)| {
             (key.clone(), codec::encode_stored(image.nflog.notified(key), Some(pending), retention))
         });
-        let mut encoded: Vec<_> =
-            records.encode().chain(pending).chain(old_pages.encode(retention)).collect();
+        let known_config = known_config.as_deref().map(KnownConfig::encode);
+        let mut encoded: Vec<_> = records
+            .encode()
+            .chain(pending)
+            .chain(old_pages.encode(retention))
+            .chain(known_config)
+            .collect();
         encoded.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
         // On-call records, pending notifications and old pages have the format of log entries, but
         // are not in `image.nflog`. So they go into `Image::intents`, whose entries are written in

@@ -67,13 +67,11 @@ pub(super) fn has_number(integration: &Integration, message: &Message) -> bool {
 }
 
 /// Returns whether an integration may notify a phone number or a mailbox. The addresses of an email
-/// are known only if they are written plainly.
+/// are unknown if they are templates.
 pub(super) fn may_have_recipient(integration: &Integration, recipient: &str) -> bool {
-    let Kind::Email(email) = &integration.kind else {
-        return numbers(integration).any(|number| number == recipient);
-    };
-    let is_plain = email.to.is_ascii() && !email.to.contains(['{', '"', '(']);
-    !is_plain || email.to.to_ascii_lowercase().contains(&recipient.to_ascii_lowercase())
+    let known = &integration.destination.recipients;
+    known.iter().any(|own| own.eq_ignore_ascii_case(recipient))
+        || (known.is_empty() && matches!(integration.kind, Kind::Email(_)))
 }
 
 /// Returns the hash that stands for an account, an origin or a notice in shared records.

@@ -361,7 +361,7 @@ fn a_restart_from_the_checkpoint_repeats_nothing() {
     rig.input(Input::Shutdown);
     assert!(rig.world.stopped);
     let saved = persist::decode(&rig.world.saved.expect("saved")).expect("decodes");
-    assert_eq!((saved.alerts.len(), saved.nflog.len()), (1, 1));
+    assert_eq!((saved.alerts.len(), saved.nflog.len()), (1, 2), "an entry and the configuration");
     let mut rig = Rig::with(CONFIG, saved, 5000);
     rig.until(13_900);
     assert!(rig.sent_at().is_empty());

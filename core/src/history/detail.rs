@@ -88,6 +88,16 @@ pub(crate) enum Detail {
     Duty(Duty),
     /// A flush found these alerts muted. Silences have their own records.
     Muted(MuteCause, Vec<u64>),
+    /// A reload or a start gave these integrations new destinations, which masking may hide.
+    Redirected(Vec<Redirected>),
+}
+
+/// An integration that has kept none of its destinations.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Redirected {
+    pub(crate) receiver: Arc<str>,
+    pub(crate) kind: Arc<str>,
+    pub(crate) index: u32,
 }
 
 /// Why alerts are muted, other than by a silence.
@@ -286,6 +296,7 @@ impl State {
             entry.receiver_data.retain(|name, value| {
                 name.starts_with("campana/") && matches!(value, Value::Str(it) if is_numbers(it))
             });
+            codec::mask_reach(&mut entry.receiver_data);
             let data = &entry.receiver_data;
             let others = data.keys().flat_map(|name| codec::numbers(data, name));
             let mut named = entry.firing.iter().chain(&*entry.resolved).copied().chain(others);

@@ -13,7 +13,7 @@ use self::responses::Responses;
 use super::{
     chain::Chain,
     coverage::GapCause,
-    detail::{AlertState, Detail, Post, Process, Running, State},
+    detail::{AlertState, Detail, Post, Process, Redirected, Running, State},
     format::{Lifecycle, Resolution, TICK},
     read::{Event, EventKind, Record, RecordedHistory, Text},
     replay_input::{ReplayInput, Step, TimedStep},
@@ -84,6 +84,8 @@ pub(crate) enum Action {
     Reapply,
     /// As [`Detail::Reloaded`], and whether the masked text stayed the same.
     Reloaded(Vec<Arc<str>>, bool),
+    /// As [`Detail::Redirected`].
+    Redirected(Vec<Redirected>),
     /// As [`Detail::Acknowledgement`], [`Detail::ManualEscalation`] or [`Detail::Override`].
     Record(Box<(nflog::Key, nflog::Entry)>),
     /// As [`Detail::BeatGap`]. Only a comparison with other timeouts needs it.
@@ -531,6 +533,7 @@ impl<'a> Builder<'a> {
             Detail::BeatGap(key, from, until) => {
                 Action::BeatGap((key.clone(), *from, *until).into())
             }
+            Detail::Redirected(integrations) => Action::Redirected(integrations.clone()),
             Detail::Settled => Action::Settled,
             Detail::Stopping => Action::Stopping,
             Detail::Alive

@@ -10,9 +10,9 @@ use campana_integrations::nflog::DEFERRED;
 use serde::{Serialize, Serializer};
 
 use super::{
-    Entry, Notified, Pending, Value,
+    Entry, Key, Notified, Pending, Value,
     hashes::{has, sorted, without},
-    notified::{Deferred, NEVER_NOTIFIED, Notes, Resolution, next},
+    notified::{Deferred, NEVER_NOTIFIED, Notes, Reach, Resolution, next},
 };
 use crate::time::Timestamp;
 
@@ -30,11 +30,16 @@ const RESOLUTIONS: &str = "campana/resolutions";
 const UNCONFIRMED_RESOLUTIONS: &str = "campana/resolutions-unsure";
 /// One line for each recipient of [`DEFERRED`]: its two lists of hashes, separated by a comma.
 const DEFERRED_ALERTS: &str = "campana/deferred-alerts";
+/// The writer of [`Notes::reach`], then its places.
+const REACH: &str = "campana/destinations";
 /// Since when a notification is pending, then the hashes of its alerts. On disk only.
 const PENDING: &str = "campana/pending";
 
 /// The timestamp of a stored record for a key without an entry. Any entry replaces it.
-const NO_ENTRY: Timestamp = Timestamp::EPOCH;
+pub(crate) const NO_ENTRY: Timestamp = Timestamp::EPOCH;
+
+/// The group key of the stored record that describes the configuration.
+const CONFIGURATION: &str = "campana/configuration";
 
 /// Hexadecimal digits per number.
 const DIGITS: usize = 16;
@@ -75,6 +80,16 @@ impl Serialize for Notified {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.encode().serialize(serializer)
     }
+}
+
+/// Returns the key of the stored record that describes the configuration.
+pub(crate) fn configuration_key() -> Key {
+    Key { group_key: CONFIGURATION.into(), receiver: "-".into(), integration: "-".into(), index: 0 }
+}
+
+/// Returns whether a key is the [`configuration_key`].
+pub(crate) fn is_configuration(key: &Key) -> bool {
+    *key.group_key == *CONFIGURATION
 }
 
 /// Returns the record for the disk. It has the timestamp of the entry, so that the journal keeps
@@ -150,11 +165,14 @@ fn take_notes(entry: &mut Entry) -> Notes {
         lineage: take_numbers(data, LINEAGE).into_iter().map(time).collect(),
         resolutions: take_pairs(data, RESOLUTIONS).into_iter().map(resolution).collect(),
         deferred: deferred.collect(),
+        reach: take_numbers(data, REACH)
+            .split_first()
+            .map(|(&writer, places)| Reach { writer, places: sorted(places.to_vec()) }),
     }
 }
 
 fn put_notes(data: &mut Data, notes: &Notes) {
-    let Notes { unconfirmed, kept, carried, lineage, resolutions, deferred } = notes;
+    let Notes { unconfirmed, kept, carried, lineage, resolutions, deferred, reach } = notes;
     put_numbers(data, UNCONFIRMED, unconfirmed.iter().copied());
     for (name, pairs) in [(KEPT, kept), (CARRIED, carried)] {
         put_numbers(data, name, pairs.iter().flat_map(|(hash, at)| [*hash, number(*at)]));
@@ -163,6 +181,9 @@ fn put_notes(data: &mut Data, notes: &Notes) {
     put_numbers(data, RESOLUTIONS, resolutions.iter().flat_map(|it| [it.hash, number(it.at)]));
     let unsure = resolutions.iter().filter(|it| !it.was_delivered);
     put_numbers(data, UNCONFIRMED_RESOLUTIONS, unsure.map(|it| it.hash));
+    if let Some(Reach { writer, places }) = reach {
+        put_numbers(data, REACH, [*writer].into_iter().chain(places.iter().copied()));
+    }
     if !deferred.is_empty() {
         let lines = |line: fn(&Deferred) -> String| {
             Value::Str(deferred.iter().map(line).collect::<Vec<_>>().join("\n"))
@@ -171,6 +192,13 @@ fn put_notes(data: &mut Data, notes: &Notes) {
         let alerts =
             lines(|it| [&it.pending, &it.outdated].map(|it| print(it.iter().copied())).join(","));
         data.insert(DEFERRED_ALERTS.into(), alerts);
+    }
+}
+
+/// Removes the hashes of destinations, against which a guessed address could be checked.
+pub(crate) fn mask_reach(data: &mut Data) {
+    if take_numbers(data, REACH).contains(&Reach::FORMER) {
+        put_numbers(data, REACH, [Reach::FORMER; 2].into_iter());
     }
 }
 
@@ -206,7 +234,8 @@ fn parse(text: &str) -> Vec<u64> {
     digits.filter_map(|it| u64::from_str_radix(core::str::from_utf8(it).ok()?, 16).ok()).collect()
 }
 
-fn print(numbers: impl Iterator<Item = u64>) -> String {
+/// Returns the text of a list of numbers.
+pub(crate) fn print(numbers: impl Iterator<Item = u64>) -> String {
     let mut text = String::with_capacity(numbers.size_hint().0 * DIGITS);
     for number in numbers {
         // This runs before every notification, and `format!` is slower.
@@ -243,6 +272,7 @@ mod tests {
             ("campana/carried", &format!("{one}{two}")),
             ("campana/deferred", "a@x\nb@x"),
             ("campana/deferred-alerts", &format!("{one},\n,{two}")),
+            ("campana/destinations", &format!("{nine}{one}{two}")),
             ("campana/kept", &format!("{one}{three}")),
             ("campana/resolutions", &format!("{two}{nine}")),
             ("campana/resolutions-unsure", &two),
@@ -259,6 +289,7 @@ mod tests {
                 Deferred { recipient: "a@x".into(), pending: vec![1], outdated: vec![] },
                 Deferred { recipient: "b@x".into(), pending: vec![], outdated: vec![2] },
             ],
+            reach: Some(Reach { writer: 9, places: vec![1, 2] }),
         };
         let read = Notified::decode(sample.clone());
         assert_eq!((read.notes(), read.data.len()), (&expected, 1));

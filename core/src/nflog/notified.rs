@@ -64,6 +64,32 @@ pub(crate) struct Notes {
     pub(crate) resolutions: Vec<Resolution>,
     /// The recipients that lack a notification which the others have received.
     pub(crate) deferred: Vec<Deferred>,
+    /// The destinations that have got the firing alerts, if that was recorded.
+    pub(crate) reach: Option<Reach>,
+}
+
+/// Where the firing alerts of an entry went, by the hashes of `notify::Destination`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Reach {
+    /// The fingerprint of the integration that the entry belongs to.
+    pub(crate) writer: u64,
+    /// Ascending. A deferred recipient is among them.
+    pub(crate) places: Vec<u64>,
+}
+
+impl Reach {
+    /// The place that stands for any former destination. History masks destinations, so a replay
+    /// knows only this one.
+    pub(crate) const FORMER: u64 = 0;
+
+    /// Returns the reach of an entry of which only [`FORMER`](Self::FORMER) is known.
+    pub(crate) fn masked() -> Self {
+        Self { writer: Self::FORMER, places: [Self::FORMER].into() }
+    }
+
+    pub(crate) fn has_any(&self, places: &[u64]) -> bool {
+        places.iter().any(|place| has(&self.places, *place))
+    }
 }
 
 /// The resolution of an alert that the receiver may have considered firing.
@@ -106,6 +132,7 @@ static NO_NOTES: Notes = Notes {
     lineage: Vec::new(),
     resolutions: Vec::new(),
     deferred: Vec::new(),
+    reach: None,
 };
 
 impl Notified {
@@ -149,6 +176,10 @@ impl Notified {
 
     pub(crate) fn set_notes(&mut self, notes: Notes) {
         self.notes = (notes != NO_NOTES).then(|| Arc::new(notes));
+    }
+
+    pub(crate) fn reach(&self) -> Option<&Reach> {
+        self.notes.as_ref()?.reach.as_ref()
     }
 
     /// Returns whether the receiver has got an alert as firing.

@@ -84,8 +84,10 @@ pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
         let expires_at = silence.ends_at + retention;
         silence::wire::to_wire(silence, expires_at).encode(&mut silences);
     }
-    // Alertmanager would gossip the records of old pages, which are local.
-    let is_shared = |key: &nflog::Key| !key.group_key.starts_with(OLD_PAGE_RECORD_PREFIX);
+    // Alertmanager would gossip the records of old pages and of the configuration, which are local.
+    let is_shared = |key: &nflog::Key| {
+        !key.group_key.starts_with(OLD_PAGE_RECORD_PREFIX) && !nflog::codec::is_configuration(key)
+    };
     let shared = saved.nflog.iter().filter(|(key, _)| is_shared(key));
     for (key, entry) in shared.clone() {
         nflog::wire::to_wire(key, entry).encode(&mut entries);

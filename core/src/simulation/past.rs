@@ -184,7 +184,10 @@ impl Replay {
             let late = turn.iter().map(|it| it.late).max().unwrap_or_default();
             let at = FIRST + first.at.since(script.replay_input.begins);
             let before = if late.is_zero() { at } else { at.before(late + TICK) };
-            if !self.is_down && !self.run.play_for(before, &mut stops) {
+            // The new destinations of the first start precede its first flushes.
+            let is_start =
+                at == FIRST && turn.iter().any(|step| matches!(step.action, Action::Redirected(_)));
+            if !self.is_down && !is_start && !self.run.play_for(before, &mut stops) {
                 return Ok(false);
             }
             self.run.set(at);
@@ -264,7 +267,9 @@ impl Replay {
         match action {
             Action::Step(Step::Alert(alert)) => post(node, *now, alert),
             Action::Step(Step::Silence(silence)) => node.take_silence(*now, silence.clone()),
-            Action::Config(_) | Action::Reapply | Action::Reloaded(..) if self.fixed.is_some() => {}
+            Action::Config(_) | Action::Reapply | Action::Reloaded(..) | Action::Redirected(_)
+                if self.fixed.is_some() => {}
+            Action::Redirected(integrations) => node.replay_redirection(*now, integrations),
             Action::Reapply => node.replay_same_config(*now),
             Action::Config(chain) => {
                 let config = read_recorded_config(&chain.text(), &self.flags)?;

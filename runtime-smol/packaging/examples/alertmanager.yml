@@ -59,5 +59,3 @@ receivers:
   - name: db-team
     email_configs:
       - to: db@example.com
-    # campana only: send resolved notifications even for silenced alerts.
-    resolve_muted: true

@@ -228,8 +228,8 @@ impl<'a> Path<'a> {
     }
 
     /// Returns whether a configuration brings back a receiver name or a grouping within a period,
-    /// with an old log entry that has the alert as delivered. After a reload, that entry counts
-    /// only if the alert has kept firing. A restart cannot notice the return (rule 1).
+    /// with an old log entry that has the alert as delivered. That entry counts only if the alert
+    /// has kept firing, or if the member has lost its last configuration with its disk (rule 1).
     pub(super) fn regains_old_entry(&self, period: Span) -> bool {
         let Self { facts, webhook, alert, member, state } = *self;
         let returns = |keys: Layout| {
@@ -243,7 +243,8 @@ impl<'a> Path<'a> {
                 let last = facts.arrivals(webhook, alert).rfind(is_logged);
                 last.filter(|it| it.fires(alert)).is_some_and(|it| {
                     state.firing.kept.may.covers(Span::new(it.at, back.from))
-                        || !facts.cluster.running[member].covers(back)
+                        || facts.cluster.lost_at(member, it.at) < back.until
+                            && !facts.cluster.running[member].covers(back)
                 })
             })
         };

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     facts::{Facts, NEVER},
-    schedule::{Alert, Role, Span, Times},
+    schedule::{Alert, Attempt, Role, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -19,6 +19,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         }
         repeats(&path, found);
         new_firings(&path, found);
+        new_destination(&path, found);
     }
     paths(facts, |role| !role.is_fallback()).iter().for_each(|path| pending(path, found));
     siblings(facts, found);
@@ -73,6 +74,30 @@ pub(super) fn firing(path: &Path<'_>, name: &'static str, found: &mut Findings) 
             expect_shown(path, name, Span::new(from, from + facts.tick()), found);
         }
     }
+}
+
+/// Checks that an alert which the old destination of a webhook has got reaches the new one too, if
+/// it fires when the member learns of that.
+fn new_destination(path: &Path<'_>, found: &mut Findings) {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let from = facts.cluster.with_config(member, |config| config.is_redirected).must.next(0.0);
+    if from == NEVER || !facts.schedule.is_redirectable(webhook) {
+        return;
+    }
+    let due = Span::new(from, state.firing.next_post(from).max(from) + facts.tick());
+    let configured = facts.configured(webhook, member).must.minus(&facts.cluster.reloading[member]);
+    let is_known = |old: &Attempt| facts.known(old, member).covers(due.widened(facts.tick(), 0.0));
+    if !state.notifiable.must.and(&configured).covers(due)
+        || !facts.shown(webhook, alert, from).is_some_and(is_known)
+    {
+        return;
+    }
+    let first =
+        facts.deliveries(webhook, alert).find(|sent| sent.is_redirected && sent.fires(alert));
+    let met_at = first.map_or(NEVER, |sent| sent.at);
+    path.expect(found, "delivery: a new destination gets a firing alert", due, met_at, |waiting| {
+        path.withdrawal(waiting)
+    });
 }
 
 /// Requires that the webhook shows the alert as firing at some time from the start of `due` on.

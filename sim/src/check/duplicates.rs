@@ -60,6 +60,10 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
     if before.fires(alert) != attempt.fires(alert) {
         return true;
     }
+    // A new destination gets the firing alerts, once (rule 1).
+    if attempt.fires(alert) && attempt.is_redirected && !before.is_redirected {
+        return true;
+    }
     if !attempt.fires(alert) {
         // It closes the group, or the alert fired and ended between two flushes.
         return attempt.firing.is_empty() && !before.firing.is_empty()

@@ -105,6 +105,10 @@ fn reason(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
     let Some(last) = earlier.rfind(|it| it.response.is_success() && !it.is_regrouped) else {
         return;
     };
+    // The last notification says nothing about the group at another destination.
+    if last.is_redirected != attempt.is_redirected {
+        return;
+    }
     let since = Span::new(facts.decided(last).from, attempt.at);
     let continues = |alert: &usize| {
         facts.states[*alert].iter().enumerate().all(|(member, it)| {

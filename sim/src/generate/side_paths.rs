@@ -27,7 +27,7 @@ struct Drawing<'a> {
 /// outage of hours.
 pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64, hours: f64) -> Schedule {
     let may_fail = |kind| f64::from(u8::from(bounds.faults.contains(&kind)));
-    let draws: [(f64, Draw); 15] = [
+    let draws: [(f64, Draw); 17] = [
         (rota, |it| it.rota()),
         (0.5, |it| it.chained_fallback()),
         (0.15, |it| it.flaps()),
@@ -43,6 +43,8 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64, hours: f64
         (0.2, |it| it.reordering()),
         (0.2, |it| it.missing_step()),
         (0.3, |it| it.switch()),
+        (0.1, |drawing| drawing.new_destination()),
+        (0.2 * may_fail(FaultKind::Crashes), |drawing| drawing.changed_restart()),
     ];
     let active = bounds.duration.min(0.6 * schedule.end);
     for ((odds, draw), stream) in draws.into_iter().zip(4822..) {

@@ -17,7 +17,7 @@ use crate::{
     clock::START,
     host::HostId,
     notification,
-    schedule::{Alert, Attempt, Layout, Medium, Responder, Response, Schedule},
+    schedule::{Alert, Attempt, Layout, Medium, NEW_PATH, Responder, Response, Schedule},
 };
 
 /// An HTTP request and the response to it.
@@ -82,7 +82,7 @@ impl AttemptLog {
         from: HostId,
         exchange: &Exchange,
     ) -> Option<Behaviour> {
-        let responder = self.scripts.get_mut(exchange.url.expose())?;
+        let responder = self.scripts.get_mut(exchange.url.expose().trim_end_matches(NEW_PATH))?;
         let (_, rest) = str::from_utf8(&exchange.body).ok()?.split_once(r#""alertname":""#)?;
         let number = rest.split('"').next()?.strip_prefix("Group");
         let group = number.map_or(Some(Alert::HEARTBEAT), |it| it.parse().ok())?;
@@ -113,7 +113,8 @@ impl AttemptLog {
         };
         let attempts = self.requests.iter().enumerate().filter_map(
             |(index, Request { at, from, url, body, response, is_answered })| {
-                let webhook = urls.iter().position(|known| known == url)?;
+                let webhook =
+                    urls.iter().position(|known| known == url.trim_end_matches(NEW_PATH))?;
                 let body = serde_json::from_slice(body).expect("a webhook gets JSON");
                 let [firing, resolved] = notification::labels(&body).map(indices);
                 let first =
@@ -144,6 +145,7 @@ impl AttemptLog {
                     reason: notification::text(&body["notification_reason"]),
                     status: notification::text(&body["status"]),
                     is_regrouped: body["groupLabels"]["instance"].is_string(),
+                    is_redirected: url.ends_with(NEW_PATH),
                     is_summary: body["isSummary"] == true || is_old,
                     is_old,
                 })

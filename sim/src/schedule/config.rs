@@ -2,10 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Medium, Role, Rota, Schedule, Selector, Span};
+use super::{Medium, Role, Rota, Schedule, Selector, Span, Webhook};
 
 /// The time of day at which a run begins, in seconds: 09:16:40.
 pub const BEGINS_AT: f64 = 33_400.0;
+
+/// The end of the URL of a webhook's second destination, which responds like the first.
+pub const NEW_PATH: &str = "/new";
 
 /// The settings that no reload changes. Durations are in seconds.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -69,6 +72,9 @@ pub struct Config {
     pub window: Option<(Selector, Span)>,
     /// Whether each receiver lists its webhooks in reverse order.
     pub is_reversed: bool,
+    /// Whether the [redirectable](Schedule::is_redirectable) webhooks have [`NEW_PATH`] appended to
+    /// their URLs.
+    pub is_redirected: bool,
     /// Whether the main file lacks the receiver of the second step, whose entry is then optional.
     pub lacks_step: bool,
     /// A file that replaces the generated one. Its notifications are not checked.
@@ -191,6 +197,12 @@ impl Schedule {
         }
     }
 
+    /// Returns whether [`Config::is_redirected`] applies to a webhook.
+    pub fn is_redirectable(&self, webhook: usize) -> bool {
+        let Webhook { role, medium, url, .. } = self.webhooks[webhook];
+        role == Role::Primary && medium == Medium::Webhook && url.is_none()
+    }
+
     /// Returns the service of a receiver, besides any plain webhooks.
     pub fn medium(&self, role: Role) -> Medium {
         let mut all = self.webhooks_of(role).map(|it| self.webhooks[it].medium);
@@ -216,7 +228,7 @@ impl Schedule {
     fn receiver(&self, role: Role, config: &Config, url: impl Fn(usize) -> String) -> String {
         let layout = config.layout;
         let mut text = format!("- name: {}\n", name(role, layout));
-        text.extend(self.settings.resolve_muted.then_some("  resolve_muted: true\n"));
+        text.extend((!self.settings.resolve_muted).then_some("  resolve_muted: false\n"));
         let fallback = self.webhooks.iter().find(|it| it.role.replaces() == Some(role));
         text.extend(fallback.map(|it| self.on_failure(it.role)));
         let limit = self.limit(role);
@@ -241,7 +253,9 @@ impl Schedule {
         text += if limit.is_some() { "  slack_configs:\n" } else { "  webhook_configs:\n" };
         for index in plain {
             let is_wrong = index == 0 && layout == Layout::WrongAddress;
-            let url = if is_wrong { "http://nobody/".to_owned() } else { url(index) };
+            let path =
+                if config.is_redirected && self.is_redirectable(index) { NEW_PATH } else { "" };
+            let url = if is_wrong { "http://nobody/".to_owned() } else { url(index) + path };
             let send_resolved = self.webhooks[index].send_resolved;
             if limit.is_some() {
                 let token = if layout == Layout::NewToken { "new" } else { "old" };

@@ -131,6 +131,8 @@ pub struct Attempt {
     pub status: String,
     /// Whether the group's labels include the instance.
     pub is_regrouped: bool,
+    /// Whether it went to the webhook's second destination.
+    pub is_redirected: bool,
     /// Whether this is one group's part of a summary.
     pub is_summary: bool,
     /// Whether that is a summary of old pages, or its resolution.

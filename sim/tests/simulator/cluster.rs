@@ -150,7 +150,8 @@ fn a_silence_reaches_everybody_within_two_ticks() {
 /// An alert that was muted during the peer wait was not sent, and must not be logged as notified.
 #[test]
 fn a_resolution_muted_during_the_peer_wait_is_not_logged_as_notified() {
-    let mut fleet = fleet(3);
+    let text = config("5s", "30s", "4h") + "  resolve_muted: false\n";
+    let mut fleet = Fleet::new(1, 3, &text).expect("it settles");
     fleet.post_all("Down", "a", None).expect("posted");
     fleet.run(20.0);
     let first = fleet.host(0);

@@ -290,7 +290,10 @@ fn the_forecast_of_a_silence_is_the_difference_that_it_makes() {
         let (with, value) = (server.watch(), text(&silence["matchers"][0]["value"]));
         let is_matched = |it: &Sent| it.alerts.iter().any(|alert| alert.contains(value));
         let retried = in_progress(&held);
-        let is_held = |it: &Sent| is_matched(it) && it.at < end;
+        // A silence does not hold back a resolution.
+        let is_held = |sent: &Sent| {
+            is_matched(sent) && sent.at < end && !with.iter().any(|other| other.is(sent))
+        };
         let held_back =
             compare(&format!("seed {seed}"), &held, &without, is_held, (until, &retried));
         let is_after = |it: &Sent| is_matched(it) && it.at >= end;

@@ -221,8 +221,13 @@ fn the_history_of_a_member_has_only_what_its_peers_sent() {
 
 /// Checks a what-if against a second run. Returns the number of its notifications.
 fn check_what_if(seed: u64, workload: &Workload, other: &Setup) -> usize {
-    let mut fleet = workload.play(None).expect("it runs");
-    let runs = [accepted(&fleet), accepted(&workload.play(Some(other)).expect("it runs"))];
+    let [mut fleet, second] = [None, Some(other)].map(|setup| {
+        let mut fleet = workload.play(setup).expect("it runs");
+        // A what-if continues until the resolutions that wait for the hourly window are sent.
+        fleet.run(3600.0);
+        fleet
+    });
+    let runs = [accepted(&fleet), accepted(&second)];
     let (history, (since, until)) = history_of(&mut fleet, 0);
     let config = load_routing(other.text().as_bytes(), &Settings::default()).expect("valid");
     let candidate = Candidate { config, lacks_templates: false };
@@ -281,7 +286,8 @@ fn a_stored_sample_is_read_and_replayed() {
     let replayed = repeat(&history, period, |_| {}).expect("valid");
     let verdict = verify(&history, &replayed.past, replayed.span, REPLAY_TOLERANCE);
     // Its server notified a restored alert that had been muted, ten seconds before its next post.
-    // The replay waits for that post, which also moves the group's next repeat.
+    // The replay waits for that post, which also moves the group's next repeat. `resolve_muted`
+    // was off by default then, so only the replay resolves muted alerts.
     assert_eq!(
         verdict.differences,
         Vec::from_iter(include_str!("history/sample.replay.txt").lines())

@@ -2,6 +2,7 @@
 
 mod answers;
 mod calls;
+mod changes;
 mod clocks;
 mod cluster;
 mod escalation;
@@ -11,6 +12,7 @@ mod firing;
 mod groups;
 mod heartbeats;
 mod incident;
+mod incident_keys;
 mod isolation;
 mod limit;
 mod links;

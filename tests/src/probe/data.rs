@@ -6,7 +6,6 @@ use campana_core::{
     alert::{self, Alert},
     api::{Head, Next, Site},
     cli::{ExternalUrl, Settings},
-    client::HttpConfig,
     engine::Request,
     label::{Labels, Mode},
     nflog::Reason,
@@ -110,13 +109,7 @@ pub(super) fn template_data(request: &ProbeRequest) -> Result<template::Data, Fa
     let kind = Kind::Log(Box::default());
     let job = Job {
         notification: Arc::new(notification(request, &receiver, request.now()?)?),
-        integration: Arc::new(Integration {
-            name: kind.name(),
-            kind,
-            index: 0,
-            send_resolved: true,
-            http: Arc::new(HttpConfig::default()),
-        }),
+        integration: Arc::new(Integration { send_resolved: true, ..Integration::new(kind, 0) }),
         reason: reason(request)?,
         user_agent: "".into(),
         hostname: "".into(),

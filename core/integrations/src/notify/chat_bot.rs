@@ -34,6 +34,11 @@ macro_rules! signed_webhook {
         fn identify_address(&self, id: &mut super::destination::Identity<'_>) {
             id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
         }
+
+        fn identify_destination(&self, id: &mut super::destination::Identity<'_>) {
+            id.host_and_path(self.webhook_url.0.expose());
+            id.literal(&[&self.webhook_url_file]);
+        }
     };
 }
 pub(super) use signed_webhook;

@@ -1,7 +1,10 @@
 //! Where notifications go: the endpoint and the rate limit scope of each integration.
 
+mod configured;
+
 use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 
+pub use self::configured::Destination;
 use super::{Integration, Job, Kind, Notification, data::Data, render::Render};
 use crate::{
     client::{
@@ -106,8 +109,8 @@ pub fn host_of(
 /// A setting that comes from a file is represented by the file's path, since files are read only
 /// during an attempt.
 pub struct Identity<'a> {
-    job: &'a Job,
-    render: Render<'a>,
+    /// `None` if templates count as they are written.
+    render: Option<Render<'a>>,
     hash: u64,
     /// Whether only the host and port of URLs are added.
     keeps_only_hosts: bool,
@@ -122,12 +125,11 @@ impl<'a> Identity<'a> {
             _ => 0,
         };
         let render = Render::new(Data::new(job, max_alerts), &job.templates, now);
-        Self {
-            job,
-            render,
-            hash: xxh64_seeded(job.integration.name.as_bytes(), 0),
-            keeps_only_hosts: false,
-        }
+        Self { render: Some(render), ..Self::as_written(job.integration.name) }
+    }
+
+    fn as_written(kind: &str) -> Self {
+        Self { render: None, hash: xxh64_seeded(kind.as_bytes(), 0), keeps_only_hosts: false }
     }
 
     /// Adds the proxy, the TLS settings and the token server.
@@ -167,7 +169,7 @@ impl<'a> Identity<'a> {
 
     /// Renders a template without adding it.
     pub(super) fn text(&mut self, template: &str) -> String {
-        self.render.text(template)
+        self.render.as_mut().map_or_else(|| template.into(), |render| render.text(template))
     }
 
     /// Adds settings that are templates, as rendered.
@@ -180,8 +182,8 @@ impl<'a> Identity<'a> {
 
     /// Returns the hash. If a template failed the target is unknown, so the group shares nothing.
     fn finish(mut self) -> u64 {
-        if self.render.error().is_some() {
-            self.literal(&[&self.job.notification.group_key]);
+        if let Some(render) = self.render.take().filter(|render| render.error().is_some()) {
+            self.literal(&[render.data.group_key]);
         }
         self.hash
     }

@@ -99,6 +99,11 @@ impl Service for DiscordConfig {
         id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(self.webhook_url.0.expose());
+        id.literal(&[&self.webhook_url_file]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         if let [response, ..] = context.answers {

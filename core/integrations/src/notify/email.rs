@@ -208,6 +208,12 @@ impl EmailConfig {
         Ok(())
     }
 
+    /// Returns the settings that name recipients.
+    fn address_lists(&self) -> impl Iterator<Item = &String> {
+        let copies = ["Cc", "Bcc"].into_iter().filter_map(|name| self.headers.get(name));
+        [&self.to].into_iter().chain(copies)
+    }
+
     fn has_password(&self) -> bool {
         !self.auth_password.is_empty() || !self.auth_password_file.is_empty()
     }
@@ -523,6 +529,23 @@ impl Service for EmailConfig {
 
     fn is_final(&self, _response: &HttpResponse) -> bool {
         true
+    }
+
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        if self.recipients().is_empty() {
+            self.address_lists().for_each(|list| id.literal(&[list]));
+        }
+    }
+
+    fn recipients(&self) -> Vec<String> {
+        if self.address_lists().any(|list| list.contains("{{")) {
+            return Vec::new();
+        }
+        let mailboxes = self.address_lists().flat_map(|list| {
+            let (valid, _) = address::valid_mailboxes(list);
+            valid
+        });
+        mailboxes.map(|mailbox| mailbox.address).collect()
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {

@@ -65,7 +65,7 @@ pub fn notification(receiver: &str, alerts: Vec<NotificationAlert>) -> Notificat
 }
 
 pub fn integration(kind: Kind, http: HttpConfig) -> Integration {
-    Integration { name: kind.name(), kind, index: 0, send_resolved: true, http: Arc::new(http) }
+    Integration { send_resolved: true, http: Arc::new(http), ..Integration::new(kind, 0) }
 }
 
 pub fn webhook() -> WebhookConfig {

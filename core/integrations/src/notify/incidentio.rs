@@ -84,6 +84,8 @@ impl IncidentioConfig {
 impl Service for IncidentioConfig {
     const NAME: &'static str = "incidentio";
 
+    const PAGES_ONCE_PER_KEY: bool = true;
+
     const PLACEHOLDER: &'static str = "url: 'http://x.invalid/', alert_source_token: <secret>";
     const PAGES: bool = true;
 
@@ -98,6 +100,11 @@ impl Service for IncidentioConfig {
 
     fn identify_target(&self, id: &mut Identity<'_>) {
         id.literal(&[self.alert_source_token.expose(), &self.alert_source_token_file]);
+    }
+
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(self.url.as_ref().map_or("", |url| &url.0));
+        id.literal(&[&self.url_file]);
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {

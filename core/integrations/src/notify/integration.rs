@@ -5,7 +5,7 @@ use core::fmt;
 
 use super::{
     constraint::Rule,
-    destination::Identity,
+    destination::{Destination, Identity},
     service::{AttemptContext, NextAction, Service},
     *,
 };
@@ -32,9 +32,19 @@ pub struct Integration {
     pub send_resolved: bool,
     /// The HTTP client settings: its own `http_config`, else the global one.
     pub http: Arc<HttpConfig>,
+    /// Who gets its notifications.
+    pub destination: Destination,
 }
 
 impl Integration {
+    /// Creates the integration with these settings, at an index among those of its kind.
+    pub fn new(kind: Kind, index: u32) -> Self {
+        let http = Arc::new(kind.http());
+        let destination = Destination::of(&kind, &http);
+        let (name, send_resolved) = (kind.name(), kind.send_resolved());
+        Self { kind, name, index, send_resolved, http, destination }
+    }
+
     /// Returns the notification log key for this integration and a group.
     pub fn log_key(&self, group_key: &Arc<str>, receiver: &Arc<str>) -> nflog::Key {
         nflog::Key {
@@ -338,13 +348,36 @@ macro_rules! methods {
                 }
             }
 
+            pub(super) fn destination(&self, id: &mut Identity<'_>) {
+                match self.settings() {
+                    $( Settings::$kind(config) => config.identify_destination(id), )*
+                }
+            }
+
+            pub(super) fn recipients(&self) -> Vec<String> {
+                match self.settings() {
+                    $( Settings::$kind(config) => config.recipients(), )*
+                }
+            }
+
+            /// See [`Service::PAGES_ONCE_PER_KEY`].
+            pub fn pages_once_per_key(&self) -> bool {
+                match self.settings() {
+                    $( Settings::$kind(_) => <$config as Service>::PAGES_ONCE_PER_KEY, )*
+                }
+            }
+
             /// Returns the next request of an attempt, or its outcome.
             ///
             /// # Errors
             /// The outcome of the attempt, if there is no state to save.
             pub fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
                 match self.settings() {
-                    $( Settings::$kind(config) => config.turn(context), )*
+                    $( Settings::$kind(config) => if <$config as Service>::PAGES_ONCE_PER_KEY {
+                        incidents::turn(context, |context| config.turn(context))
+                    } else {
+                        config.turn(context)
+                    }, )*
                 }
             }
         }

@@ -357,6 +357,11 @@ impl Service for JiraConfig {
         id.literal(&[&self.api_url.0]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+        id.literal(&[&self.project]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let Some((search_response, responses)) = context.answers.split_first() else {
             return self.search(context);

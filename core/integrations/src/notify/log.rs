@@ -5,6 +5,7 @@ use alloc::{format, string::ToString as _, sync::Arc, vec::Vec};
 use super::{
     Job,
     data::Data,
+    destination::Identity,
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
@@ -31,6 +32,8 @@ schema! {
 impl Service for LogConfig {
     const NAME: &'static str = "log";
     const HAS_METRICS: bool = false;
+
+    fn identify_destination(&self, _id: &mut Identity<'_>) {}
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         Ok(NextAction::Print(print(context.job)))

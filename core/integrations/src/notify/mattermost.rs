@@ -338,6 +338,11 @@ impl Service for MattermostConfig {
         id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(self.webhook_url.0.expose());
+        id.literal(&[&self.webhook_url_file, &self.channel]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         let may_remind = match context.answers {

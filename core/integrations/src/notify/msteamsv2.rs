@@ -91,6 +91,11 @@ impl Service for MsTeamsV2Config {
         id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(self.webhook_url.0.expose());
+        id.literal(&[&self.webhook_url_file]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(classify(context, response).into());

@@ -120,6 +120,11 @@ impl Service for NtfyConfig {
         id.literal(&[self.access_token.expose(), &self.access_token_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+        id.literal(&[self.topic.expose(), &self.topic_file]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             let mut is_garbled = false;

@@ -209,6 +209,8 @@ impl OpsgenieConfig {
 impl Service for OpsgenieConfig {
     const NAME: &'static str = "opsgenie";
 
+    const PAGES_ONCE_PER_KEY: bool = true;
+
     const PLACEHOLDER: &'static str = "api_key: <secret>";
 
     const CONSTRAINTS: &'static [Rule] = &[
@@ -250,6 +252,13 @@ impl Service for OpsgenieConfig {
     fn identify_target(&self, id: &mut Identity<'_>) {
         id.rendered(&[self.api_key.expose()]);
         id.literal(&[&self.api_key_file]);
+    }
+
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+        for responder in &self.responders {
+            id.literal(&[&responder.id, &responder.name, &responder.username]);
+        }
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {

@@ -155,6 +155,8 @@ impl Texts {
 impl Service for PagerdutyConfig {
     const NAME: &'static str = "pagerduty";
 
+    const PAGES_ONCE_PER_KEY: bool = true;
+
     const PLACEHOLDER: &'static str = "routing_key: <secret>";
 
     const CONSTRAINTS: &'static [Rule] = &[
@@ -184,6 +186,11 @@ impl Service for PagerdutyConfig {
     fn identify_target(&self, id: &mut Identity<'_>) {
         id.rendered(&[self.routing_key.expose(), self.service_key.expose()]);
         id.literal(&[&self.routing_key_file, &self.service_key_file]);
+    }
+
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(self.events_url());
+        self.identify_target(id);
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {

@@ -125,6 +125,10 @@ impl Service for PushoverConfig {
         id.literal(&[&self.token_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.user_key.expose(), &self.user_key_file, &self.device]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         // The same values as the default template.

@@ -240,6 +240,11 @@ impl Service for RocketchatConfig {
         id.literal(&[self.token_id.expose(), &self.token_id_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+        id.literal(&[&self.channel]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         if let [response, ..] = context.answers {

@@ -330,7 +330,14 @@ mod tests {
         let send_resolved = config.send_resolved;
         let kind = Kind::Discord(config.into());
         let http = Arc::new(HttpConfig::default());
-        let integration = Integration { name: kind.name(), kind, index: 0, send_resolved, http };
+        let integration = Integration {
+            name: kind.name(),
+            kind,
+            index: 0,
+            send_resolved,
+            http,
+            destination: Default::default(),
+        };
         run(&"x".into(), &Arc::new(integration), &Set::with_defaults())
     }
 
@@ -358,8 +365,7 @@ mod tests {
             ..Default::default()
         };
         let (kind, http) = (Kind::Discord(config.into()), Arc::default());
-        let integration =
-            Integration { name: kind.name(), kind, index: 0, send_resolved: true, http };
+        let integration = Integration { send_resolved: true, http, ..Integration::new(kind, 0) };
         let (set, integration) = (Set::with_defaults(), Arc::new(integration));
         let mut renderer = SampleRenderer::new(&set);
         for (receiver, fields) in
@@ -384,8 +390,7 @@ mod tests {
         };
         let kind = Kind::Discord(config.into());
         let http = Arc::new(HttpConfig::default());
-        let integration =
-            Integration { name: kind.name(), kind, index: 0, send_resolved: true, http };
+        let integration = Integration { send_resolved: true, http, ..Integration::new(kind, 0) };
         let set = Set::with_defaults();
         let defects = SampleRenderer::new(&set).flaws(&"x".into(), &Arc::new(integration));
         let found = defects.iter().map(|defect| (&*defect.broken.field, defect.is_certain));

@@ -51,6 +51,10 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     /// Whether its notifications page a person. The history page counts pages separately.
     const PAGES: bool = false;
 
+    /// Whether the service pages only for the first notification under the key that it derives
+    /// from the group key. Escalation steps then get [`Incidents`](super::Incidents) of their own.
+    const PAGES_ONCE_PER_KEY: bool = false;
+
     /// Whether the notification metrics have series for it.
     const HAS_METRICS: bool = true;
 
@@ -118,6 +122,17 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     /// Adds the account, chat, channel or key that has a rate limit of its own at the address.
     #[doc(hidden)]
     fn identify_target(&self, _id: &mut Identity<'_>) {}
+
+    /// Adds the settings that decide who gets the notifications, besides the
+    /// [`recipients`](Self::recipients). If they change, the firing alerts are sent again, so
+    /// credentials and texts are not among them.
+    fn identify_destination(&self, id: &mut Identity<'_>);
+
+    /// Returns the mailboxes or phone numbers, if they are known without rendering, and an attempt
+    /// can be limited to some of them.
+    fn recipients(&self) -> Vec<String> {
+        Vec::new()
+    }
 
     /// Returns the next request, or the outcome. Pure: the same responses give the same result.
     ///

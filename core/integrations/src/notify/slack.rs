@@ -329,6 +329,11 @@ impl Service for SlackConfig {
         response.status == 200 && response.body == b"ok" && !self.reuses_message()
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(self.api_url.0.expose());
+        id.literal(&[&self.api_url_file, self.channel.trim_start_matches('#')]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         // Most attempts end with their first response, which needs no template data.
         if let [response] = context.answers

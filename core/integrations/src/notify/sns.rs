@@ -340,6 +340,11 @@ impl Service for SnsConfig {
         id.rendered(&[&self.topic_arn, &self.target_arn, &self.phone_number]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url);
+        id.literal(&[&self.topic_arn, &self.target_arn, &self.phone_number]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         let message = self.message(context, &mut render);

@@ -223,6 +223,12 @@ impl Service for TelegramConfig {
         id.literal(&[&self.chat_id.to_string(), &self.chat_id_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+        let (chat, thread) = (self.chat_id.to_string(), self.message_thread_id.to_string());
+        id.literal(&[&chat, &self.chat_id_file, &thread]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let written = self.chat(context)?;
         let name = format!("moved {written}");

@@ -75,8 +75,9 @@ schema! {
         /// Language of a call, such as `de-DE`.
         pub language: String => or_derived("the setting of the account"),
         /// Whether a call that a machine answers counts as missed. Twilio charges for the
-        /// detection, which delays the speech and takes a hotline's greeting for voicemail.
-        pub detect_voicemail: bool,
+        /// detection, which delays the speech. Turn it off for a hotline, whose greeting counts as
+        /// voicemail.
+        pub detect_voicemail: Option<bool> => or_derived("`true` for calls"),
     }
 }
 
@@ -94,7 +95,7 @@ impl TwilioConfig {
                 Ok(())
             })?;
             self.send_resolved &= is_set;
-        } else if self.detect_voicemail {
+        } else if self.detect_voicemail == Some(true) {
             return Err(
                 at.fail("detect_voicemail applies only to calls; set mode: call, or remove it")
             );
@@ -160,7 +161,7 @@ impl TwilioConfig {
 
         let [to, from, content] = [number, &self.from, &content(&message)].map(escape_query);
         // `DetectMessageEnd` would time out in a long greeting, and report an unknown result.
-        let detection = if self.detect_voicemail { "&MachineDetection=Enable" } else { "" };
+        let detection = if self.detects_voicemail() { "&MachineDetection=Enable" } else { "" };
         let request = Request {
             content_type: "application/x-www-form-urlencoded",
             body: format!("To={to}&From={from}&{key}={content}{detection}").into(),
@@ -169,6 +170,10 @@ impl TwilioConfig {
             ..Request::new("POST", self.url(resource))
         };
         Ok(self.authorize(context, request))
+    }
+
+    pub(super) fn detects_voicemail(&self) -> bool {
+        self.detect_voicemail.unwrap_or(self.mode == "call")
     }
 
     /// Returns the URL of a resource of the account.
@@ -226,6 +231,14 @@ impl Service for TwilioConfig {
 
     fn identify_target(&self, id: &mut Identity<'_>) {
         id.literal(&[&self.account_sid]);
+    }
+
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+    }
+
+    fn recipients(&self) -> Vec<String> {
+        self.to.clone()
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {

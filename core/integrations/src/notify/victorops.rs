@@ -96,6 +96,8 @@ impl VictoropsConfig {
 impl Service for VictoropsConfig {
     const NAME: &'static str = "victorops";
 
+    const PAGES_ONCE_PER_KEY: bool = true;
+
     const PLACEHOLDER: &'static str = "api_key: <secret>, routing_key: x";
 
     const CONSTRAINTS: &'static [Rule] = &[
@@ -130,6 +132,11 @@ impl Service for VictoropsConfig {
     fn identify_target(&self, id: &mut Identity<'_>) {
         id.literal(&[self.api_key.expose(), &self.api_key_file]);
         id.rendered(&[&self.routing_key]);
+    }
+
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+        id.literal(&[&self.routing_key]);
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {

@@ -64,6 +64,11 @@ impl Service for WebexConfig {
         id.literal(&[&self.api_url.0]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+        id.literal(&[&self.room_id]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             // 423 means that the room is locked temporarily.

@@ -303,6 +303,11 @@ impl Service for WechatConfig {
         id.literal(&[&self.api_secret_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(&self.api_url.0);
+        id.literal(&[&self.corp_id, &self.to_user, &self.to_party, &self.to_tag]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let (token, is_new, responses) =
             match (context.memory.recall(TOKEN, context.now), context.answers) {

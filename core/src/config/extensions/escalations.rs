@@ -5,10 +5,10 @@ use core::time::Duration;
 
 use super::text::location;
 use crate::{
-    config::raw::{self, fields::add_matchers},
+    config::raw::fields::add_matchers,
     label::Matchers,
-    on_call::{Escalation, EscalationStep, Schedules},
-    schema::{Context, Warning, keys, read_duration},
+    on_call::{Escalation, EscalationStep},
+    schema::{Context, keys, read_duration},
     time::duration::format_prometheus,
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
@@ -169,40 +169,4 @@ fn add_step(
     steps.push(step);
     names.push(receiver);
     Ok(())
-}
-
-/// The services that add a notification to the open incident of its group, and page nobody.
-const INCIDENT_SYSTEMS: [&str; 4] = ["incidentio", "opsgenie", "pagerduty", "victorops"];
-
-/// Warns of escalations with a step that only updates an incident which they have opened before.
-pub(super) fn invisible_steps(
-    all: &[Escalation],
-    names: &[Names],
-    main: &raw::File,
-    schedules: &Schedules,
-) -> Vec<Warning> {
-    let receivers = main.receivers_by_name();
-    let kinds = |name: &str| {
-        let receiver = receivers.get(name);
-        Vec::from_iter(receiver.into_iter().flat_map(|it| &it.entries).map(|it| &it.kind))
-    };
-    let found = all.iter().zip(names).filter_map(|(escalation, names)| {
-        let mut earlier = kinds(&escalation.receiver);
-        let step = escalation.steps.iter().find(|step| {
-            let own = kinds(&step.receiver);
-            let is_update = own.iter().all(|it| {
-                INCIDENT_SYSTEMS.contains(&it.name())
-                    && (escalation.repeat.is_some() || earlier.contains(it))
-            });
-            earlier.extend(&own);
-            is_update && !own.is_empty() && schedules.target(&step.receiver).is_none()
-        })?;
-        let text = format!(
-            "notifying receiver {:?} again only updates its open incident, which pages nobody; \
-             use that service's escalation policy, or a step to another service or routing key",
-            step.receiver
-        );
-        Some(Warning(names.source.1.problem("", text)))
-    });
-    found.collect()
 }

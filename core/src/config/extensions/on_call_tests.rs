@@ -95,22 +95,3 @@ fn bad_maintenance_windows_are_refused_with_file_line_and_fix() {
     let error = load_with(&format!("maintenance_windows: [{}]", many.join(", "))).map(drop);
     assert!(error.expect_err("too many").to_string().contains("the limit is 1000"));
 }
-
-#[test]
-fn a_step_that_only_updates_an_incident_causes_a_warning() {
-    let receivers = "receivers: [{name: pager, pagerduty_configs: [{routing_key: a}]}, \
-                     {name: same, pagerduty_configs: [{routing_key: a}]}, \
-                     {name: other, pagerduty_configs: [{routing_key: b}]}]";
-    for (rest, invisible) in [
-        ("steps: [{after: 5m, receiver: other}]", None),
-        ("steps: [{after: 5m, receiver: same}]", Some("same")),
-        ("steps: [{after: 5m, receiver: other}, {after: 9m, receiver: other}]", Some("other")),
-        ("repeat: 20m", Some("pager")),
-    ] {
-        let config = load_with(&format!("{receivers}\nescalations: [{{receiver: pager, {rest}}}]"));
-        let config = config.expect("it is valid");
-        let mut all = config.warnings.iter().map(|it| config.warning_text("main.yml", it));
-        let found = all.find(|it| it.starts_with("more.yml:2:") && it.contains("open incident"));
-        assert_eq!(found.as_ref().and_then(|it| it.split('"').nth(1)), invisible, "{rest}");
-    }
-}

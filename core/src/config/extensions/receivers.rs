@@ -177,7 +177,7 @@ pub(super) fn merge(
         }
         receiver.labels.clear();
         printed.push(dump::receiver(&receiver, Some(&options)));
-        known.resolve_muted |= receiver.resolve_muted;
+        known.resolve_muted = known.resolve_muted.or(receiver.resolve_muted);
         known.on_failure = known.on_failure.take().or(receiver.on_failure);
         known.entries.append(&mut receiver.entries);
         known

@@ -31,7 +31,7 @@ pub struct Receiver {
     /// `labels` with the name added, sorted.
     pub labels: Vec<(String, String)>,
     /// `resolve_muted`, a campana extension.
-    pub resolve_muted: bool,
+    pub resolve_muted: Option<bool>,
     /// `on_failure`, a campana extension.
     pub on_failure: Option<OnFailure>,
     /// The entries of all `*_configs`, in the order in which they are built.
@@ -74,7 +74,7 @@ keys! {
         "on_failure": OnFailureKeys => campana_only(),
         /// Whether a delivered alert gets its resolved notification even if it is silenced,
         /// inhibited or muted by then.
-        "resolve_muted": "boolean" => or(false).campana_only(),
+        "resolve_muted": "boolean" => or(true).campana_only(),
         /// Limit on firing notifications, above which they are summarized. Not available with
         /// webhooks, PagerDuty, Opsgenie, Jira, VictorOps and incident.io.
         "limit": LimitKeys => campana_only(),
@@ -123,7 +123,7 @@ pub(in crate::config) fn read_with_options(
                 options.notices = at.boolean().filter(|it| *it).map(|_| at.source_location())
             }
             "optional" => options.is_optional = at.boolean().unwrap_or_default(),
-            "resolve_muted" => receiver.resolve_muted = at.boolean().unwrap_or_default(),
+            "resolve_muted" => receiver.resolve_muted = at.boolean(),
             list => {
                 at.items(|_, item| read_entry(list, &item, context, &mut receiver.entries))?;
             }

@@ -1,96 +1,33 @@
-//! Log keys name an integration by its position in the receiver, which a reload can change.
+//! Log keys name an integration by its position in the receiver, which another configuration can
+//! change. The state follows its integration, at a reload and at a start.
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    vec::Vec,
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+
+use super::{
+    Cause, Change, KnownConfig, NotificationLog, RELOAD_SPREAD_MAX, REVISION_LIFE_MIN,
+    destinations::reach_after,
+    pairing::{Arrival, Changes, Position},
 };
-use core::time::Duration;
-
-use super::{Cause, Change, NotificationLog, REVISION_LIFE_MIN};
 use crate::{
-    config::Config,
+    config::outline::{IntegrationOutline, Outline},
+    history::detail::Redirected,
     nflog::{
         Key, Notified, Pending,
         hashes::{has, sorted, union},
-        notified::{SAME_WITHIN, next},
+        notified::{Reach, SAME_WITHIN, next},
     },
-    notify::{Integration, Kind},
     time::Timestamp,
 };
 
-/// How far apart the members can reload one change without losing a pending page. In Kubernetes, a
-/// file takes a minute or two to reach every pod. A longer time would cause more duplicates.
-const RELOAD_SPREAD_MAX: Duration = Duration::from_secs(5 * 60);
-
-/// The part of a log key that names an integration.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Position<'a> {
-    receiver: &'a str,
-    kind: &'a str,
-    index: u32,
-}
-
-fn position(key: &Key) -> Position<'_> {
-    Position { receiver: &key.receiver, kind: &key.integration, index: key.index }
-}
-
-/// The positions that a reload changes. An integration that was edited in place keeps its position.
-#[derive(Default)]
-struct Changes<'a> {
-    /// The new index of each integration that has moved.
-    moved: BTreeMap<Position<'a>, u32>,
-    /// The positions that have another integration now.
-    taken: BTreeSet<Position<'a>>,
-}
-
-impl<'a> Changes<'a> {
-    fn between(old: &'a Config, new: &'a Config) -> Self {
-        let before: BTreeMap<_, _> =
-            old.receivers.iter().map(|receiver| (&receiver.name, receiver)).collect();
-        let mut changes = Self::default();
-        for receiver in &new.receivers {
-            let before = before.get(&receiver.name).map(|receiver| old.as_written(receiver));
-            let after = new.as_written(receiver);
-            if let Some(before) = before.filter(|before| *before != after) {
-                changes.add(&receiver.name, before, after);
-            }
-        }
-        changes
-    }
-
-    fn add(&mut self, receiver: &'a str, old: &[Arc<Integration>], new: &[Arc<Integration>]) {
-        type Relation = fn(&Integration, &Integration) -> bool;
-        const SAME_SETTINGS: Relation = |a, b| a.kind == b.kind && a.http == b.http;
-        const SAME_POSITION: Relation = |a, b| (a.name, a.index) == (b.name, b.index);
-        const UNCHANGED: Relation = |a, b| SAME_POSITION(a, b) && SAME_SETTINGS(a, b);
-        const EDITED_IN_PLACE: Relation = |a, b| SAME_POSITION(a, b) && has_same_recipients(a, b);
-        let position =
-            |integration: &Integration, index| Position { receiver, kind: integration.name, index };
-        let mut old = old.to_vec();
-        let mut new = new.to_vec();
-        // Each pass pairs up old and new integrations, and leaves the rest to a weaker relation.
-        for matches in
-            [UNCHANGED, SAME_SETTINGS, EDITED_IN_PLACE, has_same_recipients, SAME_POSITION]
-        {
-            new.retain(|integration| {
-                let Some(found) = old.iter().position(|old| matches(old, integration)) else {
-                    return true;
-                };
-                let from = old.remove(found).index;
-                if from != integration.index {
-                    self.moved.insert(position(integration, from), integration.index);
-                    self.taken.insert(position(integration, integration.index));
-                }
-                false
-            });
-        }
-        self.taken.extend(new.iter().map(|added| position(added, added.index)));
-    }
-
-    fn destination(&self, key: &Key) -> Option<Key> {
-        Some(Key { index: *self.moved.get(&position(key))?, ..key.clone() })
-    }
+/// Who moves the shared entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::engine) enum Mover {
+    /// This server, which has no peers.
+    Alone,
+    /// This member: the first one at a reload, and each one at its start, when it has no position
+    /// yet. An entry names its integration, so it does not move a second time.
+    ThisMember,
+    FirstMember,
 }
 
 /// A pending notification that follows its integration to another key.
@@ -103,46 +40,70 @@ struct Move {
 }
 
 impl NotificationLog {
-    /// Moves pending alerts along with their integrations. The entries are shared and must move
-    /// only once, so only the first member moves those, with the pages of single recipients in
-    /// them. `cluster_position` counts from 0, and is `None` without peers.
+    /// Continues under a `new` configuration. Pending alerts move along with their integrations, or
+    /// to those that replace them. The entries move too, with the pages of single recipients.
+    /// Returns the integrations that have kept their positions, and none of their destinations.
     pub(in crate::engine) fn follow_integrations(
         &mut self,
         now: Timestamp,
-        old: &Config,
-        new: &Config,
-        cluster_position: Option<usize>,
-    ) {
-        let changes = Changes::between(old, new);
-        if changes.taken.is_empty() {
-            return;
+        new: &Arc<Outline>,
+        mover: Mover,
+    ) -> Vec<Redirected> {
+        let Some(old) = self.known_config.clone().filter(|old| old.outline != *new) else {
+            return Vec::new();
+        };
+        self.set_known_config(old.followed_by(new.clone()), false);
+        let changes = Changes::between(&old.outline, new);
+        self.name_old_destinations(now, &changes, mover);
+        if !changes.taken.is_empty() {
+            self.move_state(now, &changes, &old, new, mover);
         }
-        self.move_old_pages(|key| Vec::from_iter(changes.destination(key)));
-        let moves: Vec<_> = self
-            .all_pending()
-            .filter_map(|(from, pending)| {
-                let to = changes.destination(from)?;
+        changes.wholly_redirected()
+    }
+
+    fn move_state(
+        &mut self,
+        now: Timestamp,
+        changes: &Changes<'_>,
+        old: &KnownConfig,
+        new: &Outline,
+        mover: Mover,
+    ) {
+        self.move_old_pages(|key| {
+            changes.moved_key(key).into_iter().chain(changes.replacing_keys(key)).collect()
+        });
+        let mut moves = Vec::new();
+        let mut replacements = Vec::new();
+        for (from, pending) in self.all_pending() {
+            if let Some(to) = changes.moved_key(from) {
                 let unconfirmed = self.unconfirmed_after_move([from, &to], pending);
-                Some(Move { from: from.clone(), to, pending: pending.clone(), unconfirmed })
-            })
-            .collect();
+                moves.push(Move { from: from.clone(), to, pending: pending.clone(), unconfirmed });
+            }
+            for to in changes.replacing_keys(from) {
+                replacements.push((from.clone(), to, pending.clone()));
+            }
+        }
         // All old keys are cleared first, because one move's source can be another's destination.
-        for Move { from, .. } in &moves {
+        let replaced = replacements.iter().map(|(from, ..)| from);
+        for from in moves.iter().map(|moved| &moved.from).chain(replaced) {
             self.apply(now, from, Cause::Decided(Arc::default()));
         }
-        if cluster_position.is_none_or(|position| position == 0) {
-            self.move_entries(now, &changes);
+        if mover != Mover::FirstMember {
+            self.move_entries(now, changes, old, new);
         }
         for Move { to, pending, unconfirmed, .. } in moves {
             self.mark_unconfirmed(now, &to, &unconfirmed);
             self.forget_resolutions(now, &to, &pending.alerts);
             self.apply(now, &to, Cause::Due(&pending.alerts, pending.since));
-            if cluster_position.is_some()
+            if mover != Mover::Alone
                 && !unconfirmed.is_empty()
-                && old.integration(&to).is_some()
+                && old.outline.integration(&to).is_some()
             {
                 self.apply(now, &to, Cause::Contested(now + RELOAD_SPREAD_MAX));
             }
+        }
+        for (_, to, pending) in replacements {
+            self.apply(now, &to, Cause::Due(&pending.alerts, pending.since));
         }
     }
 
@@ -185,41 +146,103 @@ impl NotificationLog {
         }
     }
 
-    /// Gives a moved integration its entries, and a new one none of an earlier integration's.
-    fn move_entries(&mut self, now: Timestamp, changes: &Changes<'_>) {
-        let mut entries = BTreeMap::new();
-        for (key, entry) in self.entries.all() {
-            if changes.taken.contains(&position(key)) {
-                entries
-                    .entry(key.clone())
-                    .or_insert_with(|| Notified::empty(entry.timestamp, entry.expires_at));
-            }
-            if let Some(to) = changes.destination(key) {
-                entries.insert(to, entry.clone());
-            }
+    /// Records where the alerts of an entry went, if its integration has another destination now.
+    fn name_old_destinations(&mut self, now: Timestamp, changes: &Changes<'_>, mover: Mover) {
+        if changes.redirected.is_empty() {
+            return;
         }
-        for (key, mut entry) in entries {
+        let unnamed = self.entries.all().filter_map(|(key, entry)| {
+            let (old, new) = changes.redirected.get(&Position::of(key))?;
+            let is_unnamed = entry.reach().is_none() && entry.open().next().is_some();
+            let mut reach = is_unnamed.then(|| reach_of(old))?;
+            // A peer must not take it for a former destination of its own.
+            if mover == Mover::Alone && !reach.has_any(&new.places) {
+                reach.places.insert(0, Reach::FORMER);
+            }
+            Some((key.clone(), reach))
+        });
+        for (key, reach) in Vec::from_iter(unnamed) {
+            self.set_reach(now, &key, reach);
+        }
+    }
+
+    /// Gives a moved integration its entries, and a new one none of an earlier integration's.
+    fn move_entries(
+        &mut self,
+        now: Timestamp,
+        changes: &Changes<'_>,
+        old: &KnownConfig,
+        new: &Outline,
+    ) {
+        let mut keys = BTreeSet::new();
+        for (key, _) in self.entries.all() {
+            keys.extend(changes.taken.contains_key(&Position::of(key)).then(|| key.clone()));
+            keys.extend(changes.moved_key(key));
+        }
+        let entries = keys.iter().filter_map(|key| {
+            let entry = self.entry_on_arrival(key, &changes.taken[&Position::of(key)], old, new)?;
+            Some((key, entry))
+        });
+        for (key, mut entry) in Vec::from_iter(entries) {
             // It must replace the entry of that position, and peers must not combine the two.
-            if let Some(replaced) = self.get(&key) {
+            if let Some(replaced) = self.get(key) {
                 postdate(&mut entry, next(replaced.timestamp));
             }
             entry.notes_mut().lineage.clear();
             entry.expires_at = entry.expires_at.max(now + REVISION_LIFE_MIN);
-            self.put(now, &key, entry, Change::Shared);
+            self.put(now, key, entry, Change::Shared);
         }
+    }
+
+    /// Returns the entry of an integration that takes over a key, unless a peer has put it there.
+    fn entry_on_arrival(
+        &self,
+        key: &Key,
+        arrival: &Arrival<'_>,
+        old: &KnownConfig,
+        new: &Outline,
+    ) -> Option<Notified> {
+        let is_writer = |integration: &IntegrationOutline, entry: &Notified| {
+            entry.reach().is_some_and(|reach| reach.writer == integration.fingerprint)
+        };
+        let is_own = |entry: &Notified| {
+            arrival.old.into_iter().chain([arrival.new]).any(|own| is_writer(own, entry))
+        };
+        let is_another = |entry: &Notified| {
+            let all = [&*old.outline, new].map(|outline| outline.integrations(&key.receiver));
+            !is_own(entry) && all.into_iter().flatten().any(|other| is_writer(other, entry))
+        };
+        let present = self.get(key);
+        let source = arrival.old.and_then(|from| {
+            let entry = self.get(&Key { index: from.index, ..key.clone() })?;
+            (!is_another(entry)).then_some((from, entry))
+        });
+        let Some((from, source)) = source else {
+            let present = present?;
+            // An integration that returns has missed everything since its entry.
+            let former = old.former_places(&key.receiver);
+            let returns = arrival.old.is_none()
+                && arrival.new.places.iter().any(|place| former.contains(place));
+            let mut empty = Notified::empty(present.timestamp, present.expires_at);
+            empty.notes_mut().reach = Some(reach_of(arrival.new));
+            return (returns || !is_own(present)).then_some(empty);
+        };
+        if present.is_some_and(|present| is_own(present) && present.timestamp >= source.timestamp) {
+            return None;
+        }
+        let places = source.reach().map_or(&*from.places, |reach| &reach.places);
+        // A peer with the old order must not notify its integration at this key again.
+        let displaced =
+            present.filter(|present| source.firing.iter().all(|hash| present.fires(*hash)));
+        let mut entry = source.clone();
+        entry.notes_mut().reach =
+            Some(reach_after(displaced, &source.firing, arrival.new.fingerprint, places));
+        Some(entry)
     }
 }
 
-/// Returns whether two integrations mail, call or text the same recipients.
-fn has_same_recipients(one: &Integration, other: &Integration) -> bool {
-    if let (Kind::Email(one), Kind::Email(other)) = (&one.kind, &other.kind) {
-        return one.to == other.to;
-    }
-    let Some((one, other)) = one.kind.follower().zip(other.kind.follower()) else { return false };
-    let is_phone = !one.called_numbers().is_empty() || !one.texted_numbers().is_empty();
-    is_phone
-        && one.called_numbers() == other.called_numbers()
-        && one.texted_numbers() == other.texted_numbers()
+fn reach_of(integration: &IntegrationOutline) -> Reach {
+    Reach { writer: integration.fingerprint, places: integration.places.to_vec() }
 }
 
 /// Moves the time of an entry up to `at`. Its alerts keep theirs: a later one would overrule their

@@ -145,9 +145,28 @@ impl NotificationLog {
             config.receiver(&old.receiver).is_some_and(|receiver| !receiver.integrations.is_empty())
                 && routes.clone().any(|route| config.can_notify(route, &old.receiver))
         };
-        // The other integrations of a receiver have their own pages.
-        if is_digest(&old.group_key) || (!exists && keeps_receiver()) {
+        // The receiver may have had the whole firing, by another route or integration.
+        let has_got = |key: &Key| {
+            let last = self.get(key).filter(|last| last.timestamp >= entry.alert.starts_at.at);
+            last.is_some_and(|last| {
+                has(&last.resolved, entry.nflog_hash) || entry.alert.is_resolved(last.timestamp)
+            })
+        };
+        if is_digest(&old.group_key) {
             return Destination::Nowhere;
+        }
+        // The other integrations of the receiver have their own pages, unless they came later.
+        if !exists && keeps_receiver() {
+            let is_pending = |key: &Key| has(self.pending_alerts(key), entry.nflog_hash);
+            let lacks_page = |key: &Key| {
+                let is_delivered = self.get(key).is_some_and(|last| last.fires(entry.nflog_hash));
+                !is_delivered && !has_got(key) && !is_pending(key)
+            };
+            let own = routes.clone().filter(|route| config.can_notify(route, &old.receiver));
+            let keys = own
+                .flat_map(|route| keys_of(config.receiver(&old.receiver), group_key(route, entry)));
+            let keys = Vec::from_iter(keys.filter(|key| is_pending(old) && lacks_page(key)));
+            return if keys.is_empty() { Destination::Nowhere } else { Destination::Keys(keys) };
         }
         let keys = Vec::from_iter(keys_like(config, entry, old));
         if keys.contains(old) {
@@ -167,13 +186,6 @@ impl NotificationLog {
         if keys.is_empty() {
             return Destination::Nowhere;
         }
-        // The receiver of another route may have had the whole firing.
-        let has_got = |key: &Key| {
-            let last = self.get(key).filter(|last| last.timestamp >= entry.alert.starts_at.at);
-            last.is_some_and(|last| {
-                has(&last.resolved, entry.nflog_hash) || entry.alert.is_resolved(last.timestamp)
-            })
-        };
         if !keys.iter().all(has_got) {
             keys.retain(|key| !has_got(key));
         } else if keys.iter().any(|key| key.group_key == old.group_key) {
@@ -219,7 +231,7 @@ impl NotificationLog {
                 moves.pages.entry(key.clone()).or_default().push(hash);
                 is_carried = true;
             }
-            if is_common && is_same {
+            if is_common && key.receiver == old.receiver {
                 let earliest = moves.pending_since.entry(key.clone()).or_insert(since);
                 *earliest = since.min(*earliest);
             }

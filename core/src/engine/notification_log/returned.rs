@@ -1,4 +1,4 @@
-//! The entries of a receiver or a grouping that a reload brings back.
+//! The entries of a receiver or a grouping that a reload or a restart brings back.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -7,8 +7,8 @@ use alloc::{
 
 use super::NotificationLog;
 use crate::{
-    alert::firing, config::Config, engine::state::StateRef, id::AlertId, map::Map, nflog::Key,
-    route::Route, time::Timestamp,
+    alert::firing, config::outline::Outline, engine::state::StateRef, id::AlertId, map::Map,
+    nflog::Key, route::Route, time::Timestamp,
 };
 
 /// The returned entries that are still to be checked, with indexes by alert hash.
@@ -26,15 +26,9 @@ impl ReturnedEntries {
     pub(in crate::engine) fn find(
         state: &StateRef<'_>,
         log: &NotificationLog,
-        old: &Config,
+        old: &Outline,
     ) -> Self {
-        let mut groupings = BTreeMap::<_, Vec<_>>::new();
-        for route in old.tree.iter() {
-            groupings.entry(&route.receiver).or_default().push(&route.group_by);
-        }
-        let is_new = |route: &&Route| {
-            groupings.get(&route.receiver).is_none_or(|known| !known.contains(&&route.group_by))
-        };
+        let is_new = |route: &&Route| !old.has_grouping(route);
         let receivers = BTreeSet::from_iter(
             state.config.tree.iter().filter(is_new).map(|route| &route.receiver),
         );

@@ -21,6 +21,8 @@ pub(super) struct Successor<'a> {
     pub(super) old: Option<&'a Notified>,
     /// The alerts that were pending, ascending.
     pub(super) pending: &'a [u64],
+    /// The alerts that the old entry has for another destination, ascending.
+    pub(super) elsewhere: &'a [u64],
     pub(super) departed: Option<&'a Departed>,
     /// The timestamp of the new entry.
     pub(super) at: Timestamp,
@@ -100,7 +102,8 @@ impl Successor<'_> {
                     let is_member = is_muted.is_some();
                     let is_forgotten = !is_member && at.since(sent_at) > self.carry_limit();
                     // A notification without firing alerts closes the whole group.
-                    let stays = !sent.firing.is_empty() && !is_forgotten;
+                    let stays =
+                        !sent.firing.is_empty() && !is_forgotten && !has(self.elsewhere, hash);
                     if stays {
                         carried.push(hash);
                     } else {

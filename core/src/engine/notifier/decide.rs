@@ -19,7 +19,7 @@ use super::{
         dedup::{self, Candidate},
         draft::{self, Draft, Rules},
         duties::Duties,
-        mute, news,
+        incidents, mute, news,
         recipients::{self, Selection},
         withdraw,
     },
@@ -33,7 +33,7 @@ use crate::{
     },
     group::KeepResolved,
     id::{DeliveryId, GroupId},
-    nflog::{Decision, Reason, SkipReason, hashes::has, notified::Deferred},
+    nflog::{Decision, Notified, Reason, SkipReason, hashes::has, notified::Deferred},
     notify::Integration,
 };
 
@@ -163,6 +163,12 @@ impl Notifier {
         if let Verdict::Send(reason) | Verdict::Join(reason, _) = verdict {
             let entry = cx.log.get(&plan.log_key);
             data = integration_data(entry, reason);
+            if let Some(draft) = draft.filter(|_| plan.integration.kind.pages_once_per_key())
+                && let Some(open) =
+                    incidents::after(cx, plan, draft, || self.deliveries.job_for(plan))
+            {
+                open.write(&mut data);
+            }
             let mut news = news::collect(cx, &self.open[id], plan, entry, draft);
             if cx.state.config.takes_replies(&plan.log_key.receiver) {
                 news.reply_code = self.reply_code(cx, plan);
@@ -317,8 +323,15 @@ impl Notifier {
         }
 
         let key = &plan.log_key;
+        let mut entry = cx.log.get(key);
+        let mut elsewhere = Vec::new();
+        let places = &*plan.integration.destination.places;
+        if entry.and_then(Notified::reach).is_some_and(|reach| reach.places != places) {
+            cx.log.include_new_recipients(now.wall, plan);
+            elsewhere = cx.log.sent_elsewhere(key);
+            entry = cx.log.get(key);
+        }
         let pending = cx.log.pending_alerts(key);
-        let entry = cx.log.get(key);
         let is_contested = !pending.is_empty() && cx.log.is_contested(key);
         let has_lapsed_lease = |entry: &_| self.leases.has_lapsed(now.instant, key, entry);
         let rules = Rules {
@@ -328,6 +341,7 @@ impl Notifier {
             entry,
             peers: PeerLog::of(cx, entry, plan, self.log_known_until, has_lapsed_lease),
             contested: if is_contested { pending } else { &[] },
+            elsewhere: &elsewhere,
             resolving,
             page_life: if pending.is_empty() { Duration::ZERO } else { self.page_life(cx, plan) },
             duties: &duties,

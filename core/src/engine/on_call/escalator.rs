@@ -556,7 +556,10 @@ fn withdraw_muted(
 ) {
     let now = cx.state.now.wall;
     let resolved = alerts.iter().copied().filter(|id| cx.state.alert(*id).alert.is_resolved(now));
-    let resolved = resolved.collect();
+    let resolved = Vec::from_iter(resolved);
+    if resolved.is_empty() {
+        return;
+    }
     let marks = cx.state.mute(route, tick, resolved, Vec::new()).marks;
     let muted = marks.iter().filter(|(_, mark)| *mark == alert::Mark::Suppressed);
     let hashes = sorted(muted.map(|(id, _)| cx.state.alert(*id).nflog_hash).collect());

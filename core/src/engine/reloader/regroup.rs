@@ -138,7 +138,7 @@ impl Regroup {
             changed.extend(&ended);
             changed.sort_unstable();
             changed.dedup();
-            let returned = ReturnedEntries::find(&state.lend(now), &log, &old);
+            let returned = ReturnedEntries::find(&state.lend(now), &log, &old.outline);
             Some(GroupChanges { ended, changed, returned })
         };
         let (table, inhibitor) = state.into_tables();

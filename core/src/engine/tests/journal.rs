@@ -575,7 +575,8 @@ fn an_intent_overtakes_a_sync() {
     let mut rig = during_a_sync(true);
     rig.until(2000);
     assert_eq!(rig.sent_at(), [2000]);
-    assert_eq!(recover(files(&rig.world), false).expect("readable").saved.nflog.len(), 1);
+    let saved = recover(files(&rig.world), false).expect("readable").saved;
+    assert_eq!(saved.nflog.len(), 2, "the intent and the configuration");
 }
 
 #[test]

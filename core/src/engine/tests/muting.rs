@@ -63,10 +63,10 @@ fn a_group_that_has_not_flushed_yet_still_waits() {
 }
 
 #[test]
-fn a_silenced_resolution_is_sent_only_with_resolve_muted() {
-    for (resolve_muted, want) in [(false, vec![2000]), (true, vec![2000, 7000])] {
-        let config = CONFIG.replace("- name: hook", "- name: hook\n    resolve_muted: RM");
-        let mut rig = Rig::new(&config.replace("RM", if resolve_muted { "true" } else { "false" }));
+fn a_silenced_resolution_is_sent_unless_resolve_muted_is_off() {
+    for (setting, want) in [("resolve_muted: false", vec![2000]), ("", vec![2000, 7000])] {
+        let mut rig =
+            Rig::new(&CONFIG.replace("- name: hook", &format!("- name: hook\n    {setting}")));
         rig.post(&[("alertname", "A")], None);
         rig.until(3000);
         silence(&mut rig, "A", 3_600_000);

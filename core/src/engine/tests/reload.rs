@@ -200,7 +200,8 @@ proptest! {
 
 #[test]
 fn a_dry_run_predicts_the_resolutions_of_muted_alerts() {
-    let mut rig = Rig::new(BY_TEAM);
+    let mut rig =
+        Rig::new(&BY_TEAM.replace("name: hook\n", "name: hook\n    resolve_muted: false\n"));
     rig.post(&[("alertname", "A"), ("team", "web")], None);
     rig.until(4000);
     muting::silence(&mut rig, "A", 100_000_000);
@@ -208,11 +209,10 @@ fn a_dry_run_predicts_the_resolutions_of_muted_alerts() {
     rig.until(20_000);
     assert_eq!(rig.sent_at(), [2000], "the resolution is muted");
 
-    let wanting = BY_TEAM.replace("name: hook\n", "name: hook\n    resolve_muted: true\n");
-    let report = dry_run(&mut rig, &wanting);
+    let report = dry_run(&mut rig, BY_TEAM);
     assert_eq!(report["notificationsCount"], 1, "{report}");
     assert_eq!(report["notifications"][0]["reason"], "all alerts resolved");
-    reload(&mut rig, &wanting);
+    reload(&mut rig, BY_TEAM);
     rig.until(30_000);
     assert_eq!(rig.sent_at().len(), 2, "as the dry run predicted");
 }

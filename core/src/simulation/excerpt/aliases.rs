@@ -248,6 +248,7 @@ impl Aliases {
             | Detail::Began(_)
             | Detail::Repeated
             | Detail::Reloaded(_)
+            | Detail::Redirected(_)
             | Detail::Settled
             | Detail::Stopping
             | Detail::Audit(_)

@@ -1,8 +1,10 @@
-//! Variations of the configuration: several integrations per receiver, reloads that reorder them or
-//! drop an optional step, and a switch.
+//! Variations of the configuration: several integrations per receiver, reloads and restarts that
+//! reorder or redirect them or drop an optional step, and a switch.
 
 use super::Drawing;
-use crate::schedule::{Alert, Beat, Config, Medium, Role, Span, Webhook};
+use crate::schedule::{
+    Alert, Beat, Config, Layout, Medium, Outage, OutageKind, Role, Span, Webhook,
+};
 
 /// How long before and after a reordering no member is down or cut off.
 const CALM_AROUND_REORDERING: (f64, f64) = (150.0, 20.0);
@@ -29,25 +31,75 @@ impl Drawing<'_> {
         }
     }
 
-    /// Reverses the integrations of all receivers. Rule 1 asks to reload all members together for
-    /// that, because a restart cannot notice the move.
+    /// Reverses the integrations of all receivers.
     pub(super) fn reordering(&mut self) {
-        let ((before, after), delay) = (CALM_AROUND_REORDERING, 90.0 * self.rng.unit());
-        let at = self.period(&[1.0]).from + delay;
-        let it = &*self.schedule;
-        let mut trouble = (it.outages.iter().map(|it| it.span))
-            .chain(it.partitions.iter().map(|it| it.span))
-            .chain(it.full_disks.iter().map(|it| it.1))
-            .chain(
-                (it.members > 1)
-                    .then_some(Span::new(-before, it.link.lossy_until))
-                    .filter(|it| it.until > 0.0),
-            );
-        if at > it.settings.settle_timeout
-            && !trouble.any(|it| it.overlaps(Span::new(at - before, at + after)))
-        {
-            self.reload(Span::new(at, f64::INFINITY), |it| it.is_reversed = true);
+        let at = self.time_of_change();
+        if self.is_calm_around(at) {
+            self.reload(Span::new(at, f64::INFINITY), |config| config.is_reversed = true);
         }
+    }
+
+    /// Gives the webhooks of the primary receiver other destinations, unless they are reordered:
+    /// after both changes, nothing in the file shows which webhook is which.
+    pub(super) fn new_destination(&mut self) {
+        let at = self.time_of_change();
+        if !self.ever(|config| config.is_reversed) {
+            self.reload(Span::new(at, f64::INFINITY), |config| config.is_redirected = true);
+        }
+    }
+
+    /// Changes the configuration while one member is down, or while all are.
+    pub(super) fn changed_restart(&mut self) {
+        let at = self.time_of_change();
+        let span = Span::new(at - 8.0, at + self.rng.pick(&[1.0, 20.0, 100.0]));
+        if span.from < 1.0 || span.until > 0.8 * self.schedule.end || !self.is_calm_around(at) {
+            return;
+        }
+        let kind = *self.rng.pick(&[OutageKind::Stop, OutageKind::Kill]);
+        let only = self.rng.happens(0.5).then(|| self.below(self.schedule.members));
+        for member in
+            (0..self.schedule.members).filter(|member| only.is_none_or(|one| one == *member))
+        {
+            self.schedule.add_outage(Outage::new(member, span, kind));
+        }
+        let edits: [fn(&mut Config); 3] = [
+            |config| config.is_reversed = true,
+            |config| config.is_redirected = true,
+            |config| {
+                let is_renamed = config.layout == Layout::Renamed;
+                config.layout = if is_renamed { Layout::Plain } else { Layout::Renamed };
+            },
+        ];
+        let is_possible = [
+            !self.ever(|config| config.is_redirected),
+            !self.ever(|config| config.is_reversed),
+            true,
+        ];
+        let edits = edits.into_iter().zip(is_possible).filter(|(_, is_possible)| *is_possible);
+        let (edit, _) = *self.rng.pick(&Vec::from_iter(edits));
+        self.reload(Span::new(at, f64::INFINITY), edit);
+    }
+
+    fn ever(&self, has: fn(&Config) -> bool) -> bool {
+        self.schedule.reloads.iter().any(|(_, config)| has(config))
+    }
+
+    fn time_of_change(&mut self) -> f64 {
+        let delay = 90.0 * self.rng.unit();
+        self.period(&[1.0]).from + delay
+    }
+
+    /// Returns whether the members have the same log at a time, and soon learn of its changes.
+    fn is_calm_around(&self, at: f64) -> bool {
+        let (before, after) = CALM_AROUND_REORDERING;
+        let schedule = &*self.schedule;
+        let lossy = (schedule.members > 1).then_some(Span::new(-before, schedule.link.lossy_until));
+        let mut trouble = (schedule.outages.iter().map(|outage| outage.span))
+            .chain(schedule.partitions.iter().map(|partition| partition.span))
+            .chain(schedule.full_disks.iter().map(|(_, span)| *span))
+            .chain(lossy.filter(|span| span.until > 0.0));
+        at > schedule.settings.settle_timeout
+            && !trouble.any(|span| span.overlaps(Span::new(at - before, at + after)))
     }
 
     /// Takes the receiver of the second step out of the main file for a while.

@@ -52,13 +52,15 @@ impl Phones {
                 true => "undelivered",
                 false => "delivered",
             }}),
-            [sid, "Calls"] => json!({"status": match (fate(sid)?.rings_until, fate(sid)?.is_lost) {
-                (Some(until), true) if at < until => "ringing",
-                (Some(until), false) if at < until => "in-progress",
-                (Some(_), true) => "no-answer",
-                (Some(_), false) => "completed",
-                (None, _) => "busy",
-            }}),
+            [sid, "Calls"] => {
+                json!({"answered_by": "human", "status": match (fate(sid)?.rings_until, fate(sid)?.is_lost) {
+                    (Some(until), true) if at < until => "ringing",
+                    (Some(until), false) if at < until => "in-progress",
+                    (Some(_), true) => "no-answer",
+                    (Some(_), false) => "completed",
+                    (None, _) => "busy",
+                }})
+            }
             [id, "receipts"] => {
                 let is_pressed = fate(id)?.answers().any(|it| it.0 <= at);
                 json!({"status": 1, "acknowledged": u8::from(is_pressed)})

@@ -259,7 +259,8 @@ fn a_new_firing_during_a_silence_waits_for_its_step() {
         (0..members as usize).for_each(|member| test.post(member, "A/a", 0.0, 130.0));
         post(&mut test, "A/a", 500.0, DAY);
         test.until(800.0);
-        test.assert_delivered("phone", &[(101, "+A/a"), (221, "+A/b"), (700, "+A/a +A/b")]);
+        let expected = [(101, "+A/a"), (181, "-A/a"), (221, "+A/b"), (700, "+A/a +A/b")];
+        test.assert_delivered("phone", &expected);
     }
 }
 

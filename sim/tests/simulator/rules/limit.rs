@@ -119,7 +119,7 @@ fn the_excess_stays_pending_through_restarts_and_reloads() {
                 test.start(0);
             }
             "replace" => test.replace_at(20.0, 0),
-            "edit" => test.fleet.reload(&text.replace("pager/", "pager/new")).expect("valid"),
+            "edit" => test.fleet.reload(&text.replace("pager/", "pager/?new")).expect("valid"),
             _ => test.fleet.reload(&text.replace(LIMIT, "")).expect("valid"),
         }
         test.until(70.0);

@@ -69,6 +69,7 @@ impl Test {
 fn visible(body: &[u8]) -> String {
     let Ok(json) = serde_json::from_slice::<Value>(body) else {
         let form = String::from_utf8_lossy(body).replace('+', " ");
+        let form = form.trim_end_matches("&MachineDetection=Enable");
         let mut parts = form.rsplit('=').next().expect("a value").split('%');
         let first = parts.next().expect("a part").to_owned();
         return parts.fold(first, |text, part| {

@@ -175,7 +175,8 @@ fn a_number_that_is_removed_in_a_cluster_makes_no_old_alert_new_and_is_forgotten
     test.set_number(2, 200);
     test.fleet.reload(&text).expect("valid");
     test.until(HOUR);
-    assert_eq!(test.messages(), ["1 1", "", "1 1"]);
+    // It returns as a new recipient, to which both alerts are new.
+    assert_eq!(test.messages(), ["1 1", "2", "1 1"]);
 }
 
 #[test]
@@ -192,7 +193,7 @@ fn the_page_of_a_deferred_number_ends_if_its_alert_resolves_under_a_silence() {
     test.set_number(2, 200);
     // The engine asserts that no page stays behind when the alert leaves its group.
     test.until(2.0 * HOUR);
-    assert_eq!(test.messages(), ["firing", "", "firing"]);
+    assert_eq!(test.messages(), ["firing resolved", "resolved", "firing resolved"]);
 }
 
 #[test]

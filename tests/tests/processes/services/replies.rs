@@ -26,7 +26,7 @@ use super::{
 campana_tests::on_both! {
     an_sms_reply_acknowledges_once_after_a_crash,
     an_unanswered_call_fails_and_is_repeated_until_it_is_acknowledged,
-    a_machine_misses_a_call_only_with_detect_voicemail,
+    a_machine_misses_a_call_unless_detect_voicemail_is_off,
     a_slack_reaction_covers_only_the_firing_of_its_message,
     pushover_acknowledges_and_is_canceled,
     a_reply_to_a_summary_covers_its_groups,
@@ -180,7 +180,7 @@ fn an_unanswered_call_fails_and_is_repeated_until_it_is_acknowledged(executable:
     wait_until(&host, || is_every_integration(&host, "works"));
 }
 
-fn a_machine_misses_a_call_only_with_detect_voicemail(executable: &Path) {
+fn a_machine_misses_a_call_unless_detect_voicemail_is_off(executable: &Path) {
     // The last digit of a number selects its result. The first four are machines.
     const RESULTS: [Option<&str>; 7] = [
         Some("machine"),
@@ -205,7 +205,9 @@ fn a_machine_misses_a_call_only_with_detect_voicemail(executable: &Path) {
     let mut settings = twilio.twilio("call");
     (settings[0]["to"], settings[0]["message"]) = (json!(numbers), json!("Hi"));
     for (detects, parameter) in [(true, "&MachineDetection=Enable"), (false, "")] {
-        settings[0]["detect_voicemail"] = json!(detects);
+        if !detects {
+            settings[0]["detect_voicemail"] = json!(false);
+        }
         let host = start(executable, &config(json!({"twilio_configs": settings}), "1h"));
         let output = thread::scope(|scope| {
             let test = scope.spawn(|| test_receiver(&host));

@@ -87,11 +87,13 @@ impl Follow for TwilioConfig {
         let answered_by = body["answered_by"].as_str().unwrap_or_default();
         let is_machine = answered_by.starts_with("machine") || answered_by == "fax";
         found.status = match body["status"].as_str().unwrap_or_default() {
-            "in-progress" | "completed" if self.detect_voicemail && is_machine => Status::Failed(
-                format!("{to}: the call was answered by voicemail or another machine"),
-            ),
+            "in-progress" | "completed" if self.detects_voicemail() && is_machine => {
+                Status::Failed(format!(
+                    "{to}: the call was answered by voicemail or another machine"
+                ))
+            }
             // The detection takes a few seconds, and nobody hears the text before its end.
-            "in-progress" if self.detect_voicemail && answered_by.is_empty() => Status::Ringing,
+            "in-progress" if self.detects_voicemail() && answered_by.is_empty() => Status::Ringing,
             "delivered" | "read" | "completed" => Status::Delivered,
             "in-progress" => Status::Answered,
             "ringing" => Status::Ringing,

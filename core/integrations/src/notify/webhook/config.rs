@@ -60,6 +60,11 @@ impl Service for WebhookConfig {
         id.literal(&[&self.url_file]);
     }
 
+    fn identify_destination(&self, id: &mut Identity<'_>) {
+        id.host_and_path(self.url.0.expose());
+        id.literal(&[&self.url_file]);
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(context.judge_body(response, &[]).into());

@@ -35,7 +35,7 @@ pub(crate) enum Record {
     Nothing,
     /// The receiver may or may not consider it firing.
     Unconfirmed,
-    /// The receiver has got an earlier firing or round.
+    /// The receiver has got an earlier firing or round, or got the alert at a former destination.
     Earlier,
     Delivered,
 }

@@ -21,6 +21,7 @@ pub(crate) struct Candidate<'a> {
     pending: &'a [u64],
     audience: Option<&'a Audience>,
     is_recovery: bool,
+    has_new_destination: bool,
     may_repeat: bool,
 }
 
@@ -33,13 +34,21 @@ impl<'a> Candidate<'a> {
             pending: &draft.pending,
             audience: draft.audience.as_ref(),
             is_recovery: draft.is_recovery,
+            has_new_destination: draft.has_new_destination,
             may_repeat: draft.may_repeat,
         }
     }
 
     /// Returns the candidate of a plan of which only the `pending` alerts are known.
     pub(crate) const fn plain(plan: &'a Plan, pending: &'a [u64]) -> Self {
-        Self { plan, pending, audience: None, is_recovery: false, may_repeat: true }
+        Self {
+            plan,
+            pending,
+            audience: None,
+            is_recovery: false,
+            has_new_destination: false,
+            may_repeat: true,
+        }
     }
 }
 
@@ -62,29 +71,34 @@ pub(crate) fn decide(
         return Decision::Notify(Reason::SomeAlertsResolved);
     }
 
-    // 3. Alertmanager's rule finds a first notification, a new alert or a resolution.
+    // 3. The entry is that of a former destination, and so is the integration's data in it.
+    if candidate.has_new_destination {
+        return Decision::Notify(Reason::FirstNotification);
+    }
+
+    // 4. Alertmanager's rule finds a first notification, a new alert or a resolution.
     let by_alertmanager = alertmanager_rule(plan, entry);
     let is_repeat = by_alertmanager == Decision::Notify(Reason::RepeatIntervalElapsed);
     if matches!(by_alertmanager, Decision::Notify(_)) && !is_repeat {
         return by_alertmanager;
     }
 
-    // 4. A page is pending, although the entry lists its alert: for an earlier firing or step.
+    // 5. A page is pending, although the entry lists its alert: for an earlier firing or step.
     if candidate.pending.iter().any(|hash| has(&plan.hashes.firing, *hash)) {
         return Decision::Notify(Reason::NewAlertsAdded);
     }
 
-    // 5. An alert has fired and resolved since the entry, while others of its group still fire.
+    // 6. An alert has fired and resolved since the entry, while others of its group still fire.
     if entry.is_some_and(|entry| has_unreported_resolution(cx, plan, entry)) {
         return Decision::Notify(Reason::SomeAlertsResolved);
     }
 
-    // 6. A repeat is due, but every firing alert is acknowledged, somebody else's, or not current.
+    // 7. A repeat is due, but every firing alert is acknowledged, somebody else's, or not current.
     if is_repeat && !candidate.may_repeat {
         return Decision::Skip(SkipReason::RepeatNotDue { due_at: cx.state.now.wall });
     }
 
-    // 7. A repeat is due, or nothing is.
+    // 8. A repeat is due, or nothing is.
     by_alertmanager
 }
 

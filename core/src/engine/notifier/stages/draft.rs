@@ -44,6 +44,8 @@ pub(crate) struct Rules<'a> {
     pub(crate) peers: Option<PeerLog<'a>>,
     /// The pending alerts about which the entry proves nothing.
     pub(crate) contested: &'a [u64],
+    /// The alerts that the entry has for another destination, or that are pending beside those.
+    pub(crate) elsewhere: &'a [u64],
     /// The alerts that an earlier delivery, which is still open, sends as resolved.
     pub(crate) resolving: &'a [u64],
     /// How long after its end the page of an alert becomes old.
@@ -78,6 +80,12 @@ pub(crate) struct Draft {
     pub(crate) no_repeat: Option<Note>,
     /// Whether it has an overdue step that is more than the first notification of a person.
     pub(crate) is_escalation: bool,
+    /// At an incident system, the alerts that have an overdue step, ascending.
+    pub(crate) steps: Vec<u64>,
+    /// Whether the receiver gets the group's alerts only as steps.
+    pub(crate) is_step_receiver: bool,
+    /// Whether it pages a destination that has got none of the entry's alerts.
+    pub(crate) has_new_destination: bool,
     /// Whether the firing alerts are listed only to show that the group still fires.
     pub(crate) is_recovery: bool,
     /// The recipients of the next attempt, if some lack an earlier notification.
@@ -105,6 +113,7 @@ impl Rules<'_> {
             awaits_post: self.duties.is_postponed,
             no_repeat: self.duties.no_repeat(plan),
             is_escalation: self.duties.is_escalation,
+            is_step_receiver: self.duties.is_step_receiver,
             ..Draft::default()
         };
         let mut tally = self.tally(plan, &mut draft);
@@ -125,6 +134,16 @@ impl Rules<'_> {
             draft.keeps_resolved = Some(KeepResolved::GroupMayStillFire);
             change(plan, &plan.hashes.resolved.clone(), &[]);
         }
+        if !tally.pending.is_empty() && plan.integration.kind.pages_once_per_key() {
+            draft.steps = self.duties.alerts(|duty| duty == Duty::Step).collect();
+        }
+        draft.has_new_destination = !self.elsewhere.is_empty()
+            && tally.pending.iter().any(|hash| has(&plan.hashes.firing, *hash))
+            && self
+                .entry
+                .into_iter()
+                .flat_map(|entry| &*entry.firing)
+                .all(|hash| has(self.elsewhere, *hash));
         let is_all_pending = *tally.pending == *plan.hashes.firing;
         draft.pending =
             if is_all_pending { plan.hashes.firing.clone() } else { list(tally.pending) };
@@ -238,7 +257,8 @@ impl Rules<'_> {
 
     /// Returns the log entry as evidence about an alert, if peers may have written it.
     fn peers(&self, copy: &NotificationAlert) -> Option<&PeerLog<'_>> {
-        if has(self.contested, copy.hash) { None } else { self.peers.as_ref() }
+        let is_about_others = || has(self.contested, copy.hash) || has(self.elsewhere, copy.hash);
+        self.peers.as_ref().filter(|_| !is_about_others())
     }
 
     /// Returns how sure this member is that a firing alert still fires.
@@ -361,8 +381,10 @@ impl Rules<'_> {
             return if is_open { Record::Unconfirmed } else { Record::Nothing };
         }
         let has_refired = || self.peers.as_ref().is_some_and(|peers| peers.is_earlier_firing(copy));
-        let is_earlier =
-            has(self.resolving, hash) || duty == Duty::Step || (duty.pages() && has_refired());
+        let is_earlier = has(self.resolving, hash)
+            || has(self.elsewhere, hash)
+            || duty == Duty::Step
+            || (duty.pages() && has_refired());
         if is_earlier { Record::Earlier } else { Record::Delivered }
     }
 
