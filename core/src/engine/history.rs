@@ -544,5 +544,6 @@ fn initial_state(cx: &ObserverContext<'_>) -> InitialState {
         started_at: cx.started_at,
         records: cx.records.snapshot(),
         next_rounds: cx.storage.schedule().next_rounds(),
+        earlier_runs: cx.downtime.earlier_runs().to_vec(),
     }
 }

@@ -47,7 +47,7 @@ use crate::{
     nflog::{Log, Notified},
     notify::Integration,
     on_call::OnCallStore,
-    persist::{self, GroupState, Saved},
+    persist::{self, RunLength, Saved},
     request::Request,
     rng::{Rng, Seed, Stream},
     silence::{self, Silence},
@@ -566,7 +566,12 @@ impl Engine {
     pub(crate) fn replay_start(&mut self, now: Now, restart: &Restart) {
         let started_at =
             restart.running.as_ref().map_or(now.wall, |running| running.process.started_at);
-        self.state.begin_replay(started_at);
+        let earlier_runs = restart.running.as_ref().map(|running| {
+            let timers = running.process.timers.iter();
+            timers.filter_map(|timer| RunLength::decode(&timer.stored())).collect()
+        });
+        let warm_up = Settings::of_recorded(&restart.flags).dispatch_warm_up;
+        self.state.begin_replay(started_at, warm_up, earlier_runs);
         if restart.awaits_cluster {
             self.notifier.await_cluster();
         }
@@ -575,17 +580,7 @@ impl Engine {
         }
         // The process was running, so the effects of a restart are undone.
         let Some(RunningState { process, alerts }) = &restart.running else {
-            let timer = |&(mark, GroupState { next_flush, flushes })| Timer {
-                mark,
-                next_flush,
-                extra_flush: None,
-                flushes,
-                is_flushing: false,
-                resolved: Vec::new(),
-                other_phase: None,
-                muted_by: Vec::new(),
-            };
-            let timers: Vec<Timer> = restart.saved.groups.iter().map(timer).collect();
+            let timers = Vec::from_iter(restart.saved.groups.iter().copied().map(Timer::of_stored));
             return self.continue_groups(now, &timers, &[]);
         };
         self.started_at = process.started_at;

@@ -199,6 +199,7 @@ pub(crate) struct Running {
     pub(crate) started_at: Timestamp,
     /// Only earlier versions set this.
     pub(crate) crashed_after: Option<Timestamp>,
+    /// Those of the groups, and the lengths of the earlier runs in the form that the disk has.
     pub(crate) timers: Vec<Timer>,
     /// When the next alert garbage collection and the next maintenance are due.
     pub(crate) next_rounds: [Timestamp; 2],
@@ -262,6 +263,26 @@ impl AlertState {
         let (starts_at, ends_at) = (alert.starts_at.at, alert.ends_at.at);
         let (updated_at, timeout) = (alert.updated_at, alert.timeout);
         Self { hash, starts_at, ends_at, updated_at, timeout, restored, is_muted: false }
+    }
+}
+
+impl Timer {
+    /// Returns a timer of which only the stored part is known.
+    pub(crate) const fn of_stored((mark, state): (GroupMark, GroupState)) -> Self {
+        Self {
+            mark,
+            next_flush: state.next_flush,
+            extra_flush: None,
+            flushes: state.flushes,
+            is_flushing: false,
+            resolved: Vec::new(),
+            other_phase: None,
+            muted_by: Vec::new(),
+        }
+    }
+
+    pub(crate) const fn stored(&self) -> (GroupMark, GroupState) {
+        (self.mark, GroupState { next_flush: self.next_flush, flushes: self.flushes })
     }
 }
 

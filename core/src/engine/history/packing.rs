@@ -29,7 +29,7 @@ use crate::{
     nflog,
     notify::NotificationAlert,
     on_call::{Duty, OnCallSnapshot},
-    persist::Saved,
+    persist::{RunLength, Saved},
     silence::{self, Silence, State},
     time::{Instant, Now, Timestamp},
 };
@@ -121,6 +121,7 @@ pub(super) struct InitialState {
     pub(super) started_at: Timestamp,
     pub(super) records: OnCallSnapshot,
     pub(super) next_rounds: [Instant; 2],
+    pub(super) earlier_runs: Vec<RunLength>,
 }
 
 /// A job that encodes history notes into a block, and optionally starts a new file after it.
@@ -380,10 +381,11 @@ impl InitialState {
             is_flushing: group.flight.is_some(),
             other_phase: group.other_phase().map(|first| first.map(wall)),
         });
+        let runs = self.earlier_runs.iter().map(|run| Timer::of_stored(run.encode()));
         let running = Running {
             started_at: self.started_at,
             crashed_after: None,
-            timers: timers.collect(),
+            timers: timers.chain(runs).collect(),
             next_rounds: self.next_rounds.map(wall),
         };
         Some(detail::State {

@@ -5,7 +5,10 @@
 //! an expiry from a real one, the engine wakes up when alerts are about to expire. If it is on
 //! time, it records in the journal that it is running; if it is late, it was paused.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    vec::Vec,
+};
 use core::{
     num::NonZeroU32,
     ops::{Range, RangeInclusive},
@@ -25,7 +28,7 @@ use crate::{
     engine::resume::GroupTimer,
     hash::Fingerprint,
     id::AlertId,
-    persist::{GroupMark, GroupState, LastRun},
+    persist::{GroupMark, GroupState, LastRun, RunLength},
     time::{Deadline, Instant, Now, Reason, Stamp, Timestamp, earliest},
 };
 
@@ -227,6 +230,11 @@ impl Downtime {
         now: Now,
     ) -> impl Iterator<Item = (GroupMark, GroupState)> {
         [self.mark(now.wall).into_pair()].into_iter().chain(self.runs.records(now.instant))
+    }
+
+    /// Returns the earlier runs that shorten the waits of this one.
+    pub(in crate::engine) fn earlier_runs(&self) -> &[RunLength] {
+        self.runs.earlier()
     }
 
     /// Continues the waits of the last runs. Heartbeats wait for `grace` at most.
@@ -434,9 +442,19 @@ impl Downtime {
         self.new_starts.is_none()
     }
 
-    /// Prepares the replay of a process that started at this time.
-    pub(super) fn begin_replay(&mut self, started_at: Timestamp) {
+    /// Prepares the replay of a process that started at this time. The engine was created with the
+    /// rest of its `warm_up`, but a pause is followed by a whole one, which earlier runs share too.
+    pub(super) fn begin_replay(
+        &mut self,
+        started_at: Timestamp,
+        warm_up: Duration,
+        earlier_runs: Option<Vec<RunLength>>,
+    ) {
+        if let Some(earlier) = earlier_runs {
+            self.runs.adopt(earlier);
+        }
         self.started_at = started_at;
+        self.warm_up = warm_up;
         self.new_starts = None;
     }
 }

@@ -4,6 +4,7 @@ use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
+use core::time::Duration;
 
 use super::{Downtime, NewStart, State, StateRef, WakeUp, downtime::Lapsing};
 use crate::{
@@ -13,7 +14,7 @@ use crate::{
     engine::{notification_log::NotificationLog, resume::GroupTimer},
     id::AlertId,
     map::Map,
-    persist::{GroupMark, GroupState, LastRun},
+    persist::{GroupMark, GroupState, LastRun, RunLength},
     route::Route,
     time::{Instant, Now, Timestamp},
 };
@@ -259,8 +260,13 @@ impl State {
     }
 
     /// Prepares the replay of a process that started at this time.
-    pub(in crate::engine) fn begin_replay(&mut self, started_at: Timestamp) {
-        self.downtime.begin_replay(started_at);
+    pub(in crate::engine) fn begin_replay(
+        &mut self,
+        started_at: Timestamp,
+        warm_up: Duration,
+        earlier_runs: Option<Vec<RunLength>>,
+    ) {
+        self.downtime.begin_replay(started_at, warm_up, earlier_runs);
     }
 }
 

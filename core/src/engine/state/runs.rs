@@ -50,6 +50,16 @@ impl Runs {
         }
     }
 
+    /// Returns the earlier runs that count, newest first.
+    pub(super) fn earlier(&self) -> &[RunLength] {
+        &self.earlier
+    }
+
+    /// Continues, in a replay, with the [`earlier`](Self::earlier) runs of the recorded process.
+    pub(super) fn adopt(&mut self, earlier: Vec<RunLength>) {
+        self.earlier = earlier;
+    }
+
     /// Returns how much of a `period` the runs `since` a time have served, without this one.
     pub(super) fn served(&self, period: Duration, since: Timestamp) -> Duration {
         let runs = self.earlier.iter().take_while(|run| run.started_at >= since);
