@@ -700,8 +700,8 @@ impl Engine {
     /// Hands a change of the log to the journal, the on-call records and the peers.
     fn publish_entry(&mut self, now: Now, key: nflog::Key, change: notification_log::Change) {
         if let Some(config) = self.nflog.take_unstored_config() {
-            let (key, record) = config.encode();
-            self.storage.note_record(now.instant, &key, &record);
+            let (key, record) = &*config;
+            self.storage.note_record(now.instant, key, record);
         }
         if let Some((delivery, write)) =
             self.storage.note_log(now.instant, &self.nflog, &key, change)

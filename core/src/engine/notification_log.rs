@@ -94,7 +94,8 @@ pub(super) struct NotificationLog {
     /// Since when an entry has deferred recipients that this member's integration lacks.
     foreign_since: BTreeMap<Key, Timestamp>,
     known_config: Option<Arc<KnownConfig>>,
-    is_config_unstored: bool,
+    /// Its record, until the journal has it. It is encoded ahead, so that no page waits for that.
+    unstored_config: Option<Arc<(Key, Entry)>>,
 }
 
 /// The unconfirmed alerts of an entry that are not in its group, and since when that is known.
@@ -177,7 +178,7 @@ impl NotificationLog {
             has_had_deferred,
             foreign_since: BTreeMap::new(),
             known_config: None,
-            is_config_unstored: false,
+            unstored_config: None,
             entries,
             ledger: Ledger::default(),
             old_pages: OldPages::default(),

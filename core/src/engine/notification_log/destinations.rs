@@ -14,7 +14,7 @@ use crate::{
     delivery::Plan,
     history::detail::Redirected,
     nflog::{
-        Key, Notified,
+        Entry, Key, Notified,
         hashes::{has, sorted},
         notified::Reach,
     },
@@ -33,14 +33,14 @@ impl NotificationLog {
 
     /// Sets the configuration that the keys refer to, and whether the disk has it.
     pub(in crate::engine) fn set_known_config(&mut self, known: KnownConfig, is_stored: bool) {
+        self.unstored_config = (!is_stored).then(|| Arc::new(known.encode()));
         self.known_config = Some(Arc::new(known));
-        self.is_config_unstored = !is_stored;
     }
 
-    /// Returns, once, a configuration that the journal must have with the next change of the log.
+    /// Takes the configuration's record, if the journal needs it with the next change of the log.
     #[inline]
-    pub(in crate::engine) fn take_unstored_config(&mut self) -> Option<&KnownConfig> {
-        self.known_config.as_deref().filter(|_| core::mem::take(&mut self.is_config_unstored))
+    pub(in crate::engine) fn take_unstored_config(&mut self) -> Option<Arc<(Key, Entry)>> {
+        self.unstored_config.take()
     }
 
     /// Makes the alerts of a plan due for the recipients that its integration has gained since the
