@@ -347,6 +347,8 @@ pub struct Receiver {
     pub labels: Labels,
     /// Whether a delivered alert gets its resolved notification even while the alert is muted.
     pub resolve_muted: bool,
+    /// Whether the files set `resolve_muted`.
+    pub(crate) sets_resolve_muted: bool,
     /// The fallback receiver for alerts that this receiver cannot deliver.
     pub on_failure: Option<OnFailure>,
     /// Its integrations in the order in which they are built.

@@ -44,7 +44,7 @@ pub(crate) use self::{
     format::TICK,
     print::{gaps_json, time_json},
     read::Record,
-    replay_input::local_zone,
+    replay_input::{KEEPS_MUTED_RESOLUTIONS, local_zone},
     stored::{StoredHistory, WHAT_IF_MEMORY_BYTES},
 };
 pub use self::{

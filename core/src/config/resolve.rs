@@ -385,5 +385,6 @@ fn build_receiver(raw: &receiver::Receiver, used: bool) -> Receiver {
         after: it.after.unwrap_or(FALLBACK_AFTER),
     });
     let resolve_muted = raw.resolve_muted.unwrap_or(true);
-    Receiver { name, labels, resolve_muted, on_failure, integrations, used }
+    let sets_resolve_muted = raw.resolve_muted.is_some();
+    Receiver { name, labels, resolve_muted, sets_resolve_muted, on_failure, integrations, used }
 }

@@ -102,6 +102,19 @@ impl ReplayInput {
     }
 }
 
+/// In the [flags](ReplayInput::flags) of a version in which `resolve_muted` was off unless set.
+pub(crate) const KEEPS_MUTED_RESOLUTIONS: &str = "resolve_muted=false";
+
+/// Adds to the recorded flags the defaults of their `version` that differ from today's.
+pub(super) fn with_defaults_of(version: &str, flags: &str) -> String {
+    let minor = version.strip_prefix("0.").and_then(|rest| rest.split('.').next()?.parse().ok());
+    if minor.is_some_and(|minor: u32| minor < 7) {
+        [flags, KEEPS_MUTED_RESOLUTIONS].join(" ").trim_start().into()
+    } else {
+        flags.into()
+    }
+}
+
 /// Returns the recorded time zone of a server, given its [flags](ReplayInput::flags).
 pub(crate) fn local_zone(flags: &str) -> LocalZone {
     let text = flags.split_whitespace().find_map(|word| word.strip_prefix("TZ="));

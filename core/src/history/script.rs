@@ -16,7 +16,7 @@ use super::{
     detail::{AlertState, Detail, Post, Process, Redirected, Running, State},
     format::{Lifecycle, Resolution, TICK},
     read::{Event, EventKind, Record, RecordedHistory, Text},
-    replay_input::{ReplayInput, Step, TimedStep},
+    replay_input::{ReplayInput, Step, TimedStep, with_defaults_of},
 };
 use crate::{
     alert::Alert,
@@ -318,7 +318,7 @@ impl<'a> Builder<'a> {
         let (begun, span) = (&history.begun[file], &history.spans[file]);
         let mut known =
             Saved { nflog: begun.nflog.clone(), groups: begun.groups.clone(), ..Saved::default() };
-        let mut flags = Text::default();
+        let mut flags = String::new();
         // A very large server leaves its alerts out.
         if opening.iter().any(|event| matches!(event.what, EventKind::Whole(_))) {
             self.firing.clear();
@@ -333,7 +333,9 @@ impl<'a> Builder<'a> {
                     known.silences.push(history.silences[index as usize].clone());
                 }
                 EventKind::Config(_, text) => self.config = text,
-                EventKind::Run(_, text, _) => flags = text,
+                EventKind::Run(version, text, _) => {
+                    flags = with_defaults_of(&history.text(version), &history.text(text));
+                }
                 _ => {}
             }
         }
@@ -343,7 +345,7 @@ impl<'a> Builder<'a> {
             wall: span.began,
             is_start: span.life == Lifecycle::Starts,
             config: history.text(self.config).into_owned(),
-            flags: history.text(flags).into_owned(),
+            flags,
             saved: known.clone(),
             is_complete: state.is_some(),
             awaits_cluster: state.is_some_and(|state| state.awaits_cluster),

@@ -22,7 +22,7 @@ use crate::{
     engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD, load_config_with},
     event::Level,
     history::{
-        RecordedHistory, Step, TICK,
+        KEEPS_MUTED_RESOLUTIONS, RecordedHistory, Step, TICK,
         detail::State,
         script::{Action, Purpose, Restart, Script},
     },
@@ -73,8 +73,14 @@ pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, ReplayErr
     let (main, _) = split_extensions(text);
     let end = main.find("\nevent_recorder:").map_or(main.len(), |at| at + 1);
     let text = [&main[..end], &text[main.len()..]].concat();
-    load_without_files(text.as_bytes(), &settings, Warnings::Skip)
-        .map_err(ReplayError::RecordedConfig)
+    let mut config = load_without_files(text.as_bytes(), &settings, Warnings::Skip)
+        .map_err(ReplayError::RecordedConfig)?;
+    if flags.split_whitespace().any(|word| word == KEEPS_MUTED_RESOLUTIONS) {
+        for receiver in &mut config.receivers {
+            receiver.resolve_muted &= receiver.sets_resolve_muted;
+        }
+    }
+    Ok(config)
 }
 
 /// Returns the settings of a recorded process for its replay.
