@@ -124,8 +124,7 @@ fn a_dry_run_reports_the_notifications_and_changes_nothing() {
     rig.until(30_000);
     assert_eq!(rig.sent_at(), [2000, 2000]);
 
-    let more =
-        BY_TEAM.replace("url: 'http://127.0.0.1:1/'}", "url: 'http://a/'}, {url: 'http://b/'}");
+    let more = BY_TEAM.replace(":1/'}", ":1/'}, {url: 'http://b/'}");
     let report = dry_run(&mut rig, &more);
     let integrations: Vec<&str> = report["notifications"]
         .as_array()

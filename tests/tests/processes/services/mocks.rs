@@ -133,7 +133,10 @@ impl State {
         }
         assert_eq!(request.header("content-type"), Some("application/x-www-form-urlencoded"));
         let form = form(&request.body);
-        assert!(form.len() == 3 && form["From"] == "+15555550100");
+        let detection = form.get("MachineDetection").map(String::as_str);
+        assert_eq!(detection, form.contains_key("Twiml").then_some("Enable"));
+        assert_eq!(form.len(), 3 + usize::from(detection.is_some()));
+        assert_eq!(form["From"], "+15555550100");
         let (resource, mut text, units_max) = match form.get("Body") {
             Some(body) => ("Messages", body.clone(), 1600),
             None => ("Calls", form["Twiml"].clone(), 4000),

@@ -143,7 +143,7 @@ pub(super) fn only_whole_names_match(name: &'static str) {
     rules[0] = &proxy;
     write_rules(&test, &rules);
     assert_eq!(status(&program, "POST /-/reload", ""), 200);
-    assert_eq!(whoami("ann", &format!("{wiki}; {ops}")), json!([[ops], [wiki], 9]));
+    assert_eq!(whoami("ann", &format!("{wiki}; {ops}")), json!([[ops], [wiki], 10]));
     test.write("http.yml", "http_headers: {X-User: {values: [ann]}, X-Groups: {values: [a;b]}}");
     let url = format!("--alertmanager.url={}", program.url());
     let shown = ctl(&test.directory, &[&url, "--http.config.file=http.yml", "whoami"]).success();
