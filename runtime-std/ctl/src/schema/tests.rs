@@ -168,8 +168,8 @@ fn the_loaders_know_exactly_the_described_keys() {
     let mut unchecked: BTreeSet<&str> = sections.iter().map(|it| it.name).collect();
     for root in roots() {
         walk(&sections, root, &[], &|value| value, &mut |section, embed| {
-            let errors = errors(root, &embed(json!({"@@@@": 1})));
-            let prefix = "field @@@@ not found; valid keys: ";
+            let errors = errors(root, &embed(json!({"zzzzzzzzzzzz": 1})));
+            let prefix = "field zzzzzzzzzzzz not found; valid keys: ";
             // A broken rule can hide the unknown key at one place, but not at all of them.
             let Some(known) = errors.iter().find_map(|it| it.strip_prefix(prefix)) else { return };
             let known: BTreeSet<&str> = known.split(", ").collect();
