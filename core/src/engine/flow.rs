@@ -697,12 +697,18 @@ impl Engine {
         }
     }
 
-    /// Hands a change of the log to the journal, the on-call records and the peers.
-    fn publish_entry(&mut self, now: Now, key: nflog::Key, change: notification_log::Change) {
+    /// Journals the configuration that the keys of the log refer to, unless the disk has it.
+    #[inline]
+    pub(super) fn store_known_config(&mut self, now: Now) {
         if let Some(config) = self.nflog.take_unstored_config() {
             let (key, record) = &*config;
             self.storage.note_record(now.instant, key, record);
         }
+    }
+
+    /// Hands a change of the log to the journal, the on-call records and the peers.
+    fn publish_entry(&mut self, now: Now, key: nflog::Key, change: notification_log::Change) {
+        self.store_known_config(now);
         if let Some((delivery, write)) =
             self.storage.note_log(now.instant, &self.nflog, &key, change)
         {

@@ -197,6 +197,10 @@ impl Engine {
         if self.nflog.has_changes() {
             self.drain(now, Scope::Changes);
         }
+        // After an upgrade or a migration, the log may not change before the next kill.
+        if self.nflog().all().next().is_some() {
+            self.store_known_config(now);
+        }
         let abandoned = self.move_pending(now, true);
         for timer in self.state.resume_groups(now, saved.groups) {
             self.storage.note_timer(now.instant, timer);

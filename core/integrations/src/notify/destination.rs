@@ -2,7 +2,7 @@
 
 mod configured;
 
-use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
+use alloc::{borrow::Cow, collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 
 pub use self::configured::Destination;
 use super::{Integration, Job, Kind, Notification, data::Data, render::Render};
@@ -15,7 +15,7 @@ use crate::{
     nflog::Reason,
     template::Set,
     time::Timestamp,
-    wire::url::authority,
+    wire::url::{authority, split_authority, split_userinfo},
     yaml::Out,
 };
 
@@ -98,8 +98,9 @@ pub fn host_of(
         stored: BTreeMap::new(),
     };
     // The address of a mail server is only a host and a port.
-    let keeps_only_hosts = !matches!(integration.kind, Kind::Email(_));
-    let mut id = Identity { keeps_only_hosts, ..Identity::new(&job, now) };
+    let is_email = matches!(integration.kind, Kind::Email(_));
+    let extent = if is_email { Extent::Whole } else { Extent::OnlyHosts };
+    let mut id = Identity { extent, ..Identity::new(&job, now) };
     integration.kind.address(&mut id);
     id.hash
 }
@@ -112,8 +113,17 @@ pub struct Identity<'a> {
     /// `None` if templates count as they are written.
     render: Option<Render<'a>>,
     hash: u64,
-    /// Whether only the host and port of URLs are added.
-    keeps_only_hosts: bool,
+    extent: Extent,
+}
+
+/// How much of a setting an [`Identity`] covers.
+#[derive(Clone, Copy)]
+enum Extent {
+    Whole,
+    /// All but the password of a URL, which could be guessed from a stored hash.
+    WithoutPasswords,
+    /// Only the host and port of a URL.
+    OnlyHosts,
 }
 
 impl<'a> Identity<'a> {
@@ -125,11 +135,19 @@ impl<'a> Identity<'a> {
             _ => 0,
         };
         let render = Render::new(Data::new(job, max_alerts), &job.templates, now);
-        Self { render: Some(render), ..Self::as_written(job.integration.name) }
+        Self {
+            render: Some(render),
+            extent: Extent::Whole,
+            ..Self::as_written(job.integration.name)
+        }
     }
 
     fn as_written(kind: &str) -> Self {
-        Self { render: None, hash: xxh64_seeded(kind.as_bytes(), 0), keeps_only_hosts: false }
+        Self {
+            render: None,
+            hash: xxh64_seeded(kind.as_bytes(), 0),
+            extent: Extent::WithoutPasswords,
+        }
     }
 
     /// Adds the proxy, the TLS settings and the token server.
@@ -157,10 +175,11 @@ impl<'a> Identity<'a> {
     /// Adds settings as they are written.
     pub(super) fn literal(&mut self, parts: &[&str]) {
         for &part in parts {
-            let part = match (self.keeps_only_hosts, part) {
-                (false, _) => part,
-                (true, url) if url.contains("://") => authority(url),
-                (true, _) => "",
+            let part = match self.extent {
+                Extent::Whole => Cow::from(part),
+                Extent::WithoutPasswords => without_password(part).map_or(part.into(), Cow::from),
+                Extent::OnlyHosts if part.contains("://") => authority(part).into(),
+                Extent::OnlyHosts => "".into(),
             };
             // The length keeps "ab" and "c" apart from "a" and "bc".
             self.hash = xxh64_seeded(part.as_bytes(), self.hash ^ part.len() as u64);
@@ -187,6 +206,15 @@ impl<'a> Identity<'a> {
         }
         self.hash
     }
+}
+
+/// Returns a URL without its password, if it has one.
+fn without_password(url: &str) -> Option<String> {
+    let (scheme, rest) = url.split_once("://")?;
+    let (authority, path) = split_authority(rest);
+    let (userinfo, host) = split_userinfo(authority);
+    let (user, _) = userinfo?.split_once(':')?;
+    Some(format!("{scheme}://{user}@{host}{path}"))
 }
 
 fn secret(source: &Option<SecretSource>) -> &str {

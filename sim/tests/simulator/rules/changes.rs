@@ -1,5 +1,7 @@
 //! Rule 1: the effects of a changed configuration, which are the same for a reload and a restart.
 
+use campana_core::{cli::Settings, persist, simulation::past::load_routing};
+
 use super::{DAY, Test, config, recipients::NUMBERS, responds};
 
 /// How a member gets another configuration.
@@ -183,6 +185,36 @@ fn credentials_queries_and_texts_are_not_a_destination() {
             assert_eq!(test.requests("pager").len(), requests, "{way:?} {new}");
         }
     }
+}
+
+#[test]
+fn the_stored_hashes_cover_no_password_of_a_url() {
+    let destination = |login: &str| {
+        let text = webhooks(&[&format!("{login}@pager/hook")]);
+        let config = load_routing(text.as_bytes(), &Settings::default()).expect("it is valid");
+        config.receiver("team").expect("it has one").integrations[0].destination.clone()
+    };
+    assert_eq!(destination("ann:a"), destination("ann:b"));
+    assert_ne!(destination("ann:a"), destination("bob:a"));
+}
+
+#[test]
+fn a_change_is_noticed_although_the_first_run_after_an_upgrade_was_killed() {
+    let mut test = Test::of(&[0], &webhooks(&["wrong"]));
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.until(35.0);
+    let host = test.fleet.host(0);
+    test.fleet.world.stop(host).expect("it stops");
+    // An earlier version leaves no record of its configuration.
+    let disk = test.fleet.world.disk_mut(host);
+    let path = "campana.checkpoint";
+    let mut saved = persist::decode(&disk.read(path).expect("it is there")).expect("it is valid");
+    saved.nflog.retain(|(key, _)| &*key.group_key != "campana/configuration");
+    disk.write(path, &persist::encode(&saved));
+    test.start(0);
+    test.change(60.0, Way::Crash, &[0], &webhooks(&["right"]));
+    test.until(200.0);
+    assert_eq!([test.alerts("wrong"), test.alerts("right")], [["+A/a"]; 2]);
 }
 
 #[test]
