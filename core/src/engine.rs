@@ -1106,6 +1106,9 @@ impl Engine {
                 }
             }
             Task::Reconfigure { changed, next, then_rejoins } => {
+                if self.nflog.name_destinations(now.wall, batch.expensive_items()) {
+                    return Some(Task::Reconfigure { changed, next, then_rejoins });
+                }
                 let indexes = batch.next(next, self.state.groups().end());
                 let next = indexes.end;
                 for id in indexes.map(GroupId) {

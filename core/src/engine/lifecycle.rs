@@ -169,6 +169,7 @@ impl Engine {
         self.nflog.set_known_config(last_config, is_stored);
         let mover = if self.replication.has_peers() { Mover::ThisMember } else { Mover::Alone };
         let redirected = self.nflog.follow_integrations(now.wall, &outline, mover);
+        self.nflog.name_destinations(now.wall, usize::MAX);
         let logged_at =
             self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);
         // Like those of a peer, Alertmanager's entries are newer than the stored alerts.

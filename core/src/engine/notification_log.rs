@@ -11,6 +11,7 @@ mod destinations;
 mod inherit;
 mod known_config;
 mod ledger;
+mod naming;
 mod old_pages;
 mod pairing;
 mod positions;
@@ -96,6 +97,7 @@ pub(super) struct NotificationLog {
     known_config: Option<Arc<KnownConfig>>,
     /// Its record, until the journal has it. It is encoded ahead, so that no page waits for that.
     unstored_config: Option<Arc<(Key, Entry)>>,
+    naming: Option<naming::Naming>,
 }
 
 /// The unconfirmed alerts of an entry that are not in its group, and since when that is known.
@@ -179,6 +181,7 @@ impl NotificationLog {
             foreign_since: BTreeMap::new(),
             known_config: None,
             unstored_config: None,
+            naming: None,
             entries,
             ledger: Ledger::default(),
             old_pages: OldPages::default(),

@@ -11,9 +11,9 @@ use crate::{
 /// The part of a log key that names an integration.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Position<'a> {
-    receiver: &'a str,
-    kind: &'a str,
-    index: u32,
+    pub(super) receiver: &'a str,
+    pub(super) kind: &'a str,
+    pub(super) index: u32,
 }
 
 /// An integration that another one, or none, preceded at its position.

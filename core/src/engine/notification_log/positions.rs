@@ -54,8 +54,10 @@ impl NotificationLog {
         };
         self.set_known_config(old.followed_by(new.clone()), false);
         let changes = Changes::between(&old.outline, new);
-        self.name_old_destinations(now, &changes, mover);
+        self.begin_naming(now, &changes, mover);
         if !changes.taken.is_empty() {
+            // An entry must have its name before it moves.
+            self.name_destinations(now, usize::MAX);
             self.move_state(now, &changes, &old, new, mover);
         }
         changes.wholly_redirected()
@@ -146,26 +148,6 @@ impl NotificationLog {
         }
     }
 
-    /// Records where the alerts of an entry went, if its integration has another destination now.
-    fn name_old_destinations(&mut self, now: Timestamp, changes: &Changes<'_>, mover: Mover) {
-        if changes.redirected.is_empty() {
-            return;
-        }
-        let unnamed = self.entries.all().filter_map(|(key, entry)| {
-            let (old, new) = changes.redirected.get(&Position::of(key))?;
-            let is_unnamed = entry.reach().is_none() && entry.open().next().is_some();
-            let mut reach = is_unnamed.then(|| reach_of(old))?;
-            // A peer must not take it for a former destination of its own.
-            if mover == Mover::Alone && !reach.has_any(&new.places) {
-                reach.places.insert(0, Reach::FORMER);
-            }
-            Some((key.clone(), reach))
-        });
-        for (key, reach) in Vec::from_iter(unnamed) {
-            self.set_reach(now, &key, reach);
-        }
-    }
-
     /// Gives a moved integration its entries, and a new one none of an earlier integration's.
     fn move_entries(
         &mut self,
@@ -241,7 +223,7 @@ impl NotificationLog {
     }
 }
 
-fn reach_of(integration: &IntegrationOutline) -> Reach {
+pub(super) fn reach_of(integration: &IntegrationOutline) -> Reach {
     Reach { writer: integration.fingerprint, places: integration.places.to_vec() }
 }
 

@@ -125,6 +125,20 @@ fn a_new_destination_gets_the_firing_alerts_once_and_then_their_resolution() {
 }
 
 #[test]
+fn a_new_destination_gets_each_of_many_groups_once() {
+    for way in WAYS {
+        let mut test = Test::of(&[0], &webhooks(&["wrong"]));
+        let names = Vec::from_iter((100..300).map(|group| format!("G{group}/a")));
+        names.iter().for_each(|name| test.post_at(0.0, name, 0.0, DAY));
+        test.change(135.0, way, &[0], &webhooks(&["right"]));
+        test.until(300.0);
+        let mut alerts = test.alerts("right");
+        alerts.sort();
+        assert_eq!(alerts, Vec::from_iter(names.iter().map(|name| format!("+{name}"))), "{way:?}");
+    }
+}
+
+#[test]
 fn a_new_destination_keeps_the_pending_pages_and_resolutions() {
     for way in WAYS {
         let mut test = Test::of(&[0], &webhooks(&["wrong"]));
