@@ -163,10 +163,10 @@ impl Engine {
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         self.nflog.mark_refired(now.wall, |_| true);
         let outline = self.state.config().outline.clone();
-        let is_stored = last_config.is_some();
+        let needs_journaling = last_config.is_none() && self.settings.storage_journal;
         let last_config = last_config.unwrap_or_else(|| KnownConfig::new(outline.clone()));
         let last_outline = last_config.outline.clone();
-        self.nflog.set_known_config(last_config, is_stored);
+        self.nflog.set_known_config(last_config, needs_journaling);
         let mover = if self.replication.has_peers() { Mover::ThisMember } else { Mover::Alone };
         let redirected = self.nflog.follow_integrations(now.wall, &outline, mover);
         self.nflog.name_destinations(now.wall, usize::MAX);
@@ -487,7 +487,7 @@ impl Engine {
         engine.nflog = NotificationLog::new(view.nflog.clone(), engine.settings.data_retention);
         engine
             .nflog
-            .set_known_config(KnownConfig::new(engine.state.config().outline.clone()), true);
+            .set_known_config(KnownConfig::new(engine.state.config().outline.clone()), false);
         engine.records = view.trail.outlook.records.clone();
         engine.dispatcher.start(view.at.wall, &engine.state);
         engine
@@ -594,7 +594,7 @@ impl Engine {
         self.storage.schedule_mut().set_next_rounds(rounds);
         let retention = self.settings.data_retention;
         self.nflog = NotificationLog::new(Log::new(retention), retention);
-        self.nflog.set_known_config(KnownConfig::new(self.state.config().outline.clone()), true);
+        self.nflog.set_known_config(KnownConfig::new(self.state.config().outline.clone()), false);
         let mut entries = restart.saved.nflog.clone();
         self.records = OnCallStore::extract(&mut entries, self.settings.data_retention);
         self.nflog.restore(entries, false);

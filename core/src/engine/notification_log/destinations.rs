@@ -31,9 +31,13 @@ impl NotificationLog {
         self.known_config.as_ref()
     }
 
-    /// Sets the configuration that the keys refer to, and whether the disk has it.
-    pub(in crate::engine) fn set_known_config(&mut self, known: KnownConfig, is_stored: bool) {
-        self.unstored_config = (!is_stored).then(|| Arc::new(known.encode()));
+    /// Sets the configuration that the keys refer to, and whether the journal needs it.
+    pub(in crate::engine) fn set_known_config(
+        &mut self,
+        known: KnownConfig,
+        needs_journaling: bool,
+    ) {
+        self.unstored_config = needs_journaling.then(|| Arc::new(known.encode()));
         self.known_config = Some(Arc::new(known));
     }
 

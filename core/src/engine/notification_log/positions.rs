@@ -52,7 +52,7 @@ impl NotificationLog {
         let Some(old) = self.known_config.clone().filter(|old| old.outline != *new) else {
             return Vec::new();
         };
-        self.set_known_config(old.followed_by(new.clone()), false);
+        self.set_known_config(old.followed_by(new.clone()), true);
         let changes = Changes::between(&old.outline, new);
         self.begin_naming(now, &changes, mover);
         if !changes.taken.is_empty() {
