@@ -2,7 +2,7 @@
 //!
 //! A [`World`] holds hosts, their receivers, the network between them, and one event queue. Nothing
 //! waits: the clock jumps from one event to the next. Like the runtimes, a host drives its node
-//! only through [`campana_core::drive::turn`], so every decision is made by production code.
+//! only through [`campana_core::Engine::turn`], so every decision is made by production code.
 //!
 //! ```
 //! use campana_sim::{HostSpec, World};

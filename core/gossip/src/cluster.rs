@@ -28,7 +28,7 @@
 //! * A member that returns at a new address is accepted once its old address fails a probe, and
 //!   does not settle before that (see `address` and `rejoin`).
 //! * Peers are dialled concurrently, not one after the other.
-//! * Members, relays, streams, queues and log lines are bounded (see [`crate::limits`]).
+//! * Members, relays, streams, queues and log lines are bounded.
 
 /// Maximum concurrent inbound full exchanges, as in memberlist; further ones are closed.
 pub const GOSSIP_INBOUND_SYNCS_MAX: usize = 128;

@@ -1,4 +1,4 @@
-//! Converts between [`Notified`] and the entries that the journal, history and gossip carry.
+//! Converts between `Notified` and the entries that the journal, history and gossip carry.
 //!
 //! campana's own values are stored in the receiver data of an entry, under the keys below.
 //! Implementations that do not know a key pass it on.
@@ -16,7 +16,7 @@ use super::{
 };
 use crate::time::Timestamp;
 
-/// Hashes: [`Notes::unconfirmed`].
+/// Hashes: `Notes::unconfirmed`.
 pub const UNCONFIRMED: &str = "campana/unsure";
 /// Times: [`Notes::lineage`].
 pub(crate) const LINEAGE: &str = "campana/after";

@@ -18,7 +18,7 @@ use crate::wire::msgpack::{MsgpackError, Reader};
 pub(crate) const GOSSIP_PACKET_BYTES: usize = 1400;
 
 /// Maximum decompressed bytes of one received packet, summed over all compression layers. Peers
-/// send at most [`GOSSIP_PACKET_BYTES`], so this only stops decompression bombs.
+/// send at most `GOSSIP_PACKET_BYTES`, so this only stops decompression bombs.
 pub const GOSSIP_UNPACKED_BYTES_MAX: usize = 256 << 10;
 
 /// Maximum nesting of compound and compressed messages in one packet. Peers use two layers.
