@@ -13,6 +13,6 @@ fuzz_target!(|bytes: &[u8]| {
     let origin = Origin { file: "fuzz.yml", directory: "" };
     let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(432_000) };
     if let Ok(config) = config::load(bytes, &origin, &rules) {
-        let _ = config::advise(&config, bytes);
+        let _ = config::lint_warnings(&config, bytes);
     }
 });
