@@ -42,9 +42,12 @@ pub(super) fn waiver(path: &Path<'_>, pending_since: f64, old_at: f64) -> Option
             || waiting.contains(facts.next_old_summary(webhook, alert, waiting.from))
     };
     // The fallback may have got an earlier firing of an alert that has been pending all along.
+    let earlier = facts.deliveries(webhook, alert).filter(|sent| sent.fires(alert));
+    let delivered_at = earlier.map(|sent| sent.at).filter(|at| *at < pending_since);
+    let undelivered_since = delivered_at.fold(0.0, f64::max);
     let mut fallbacks = (0..facts.schedule.webhooks.len()).filter(|other| {
         is_behind(facts.role(*other), facts.role(webhook))
-            && has_got(*other, Span { from: 0.0, ..waiting })
+            && has_got(*other, Span { from: undelivered_since, ..waiting })
     });
     let was_apart = |peer: usize| {
         let aging = Span::new(old_at, old_at + 2.0 * facts.tick() + facts.lateness());
