@@ -21,8 +21,10 @@ mod acknowledge_form;
 mod acknowledgements;
 mod beat_body;
 pub(crate) mod decode;
+mod error_page;
 pub(crate) mod eviction;
 mod forecast;
+mod form;
 pub mod frame;
 pub(crate) mod guard;
 mod head;
@@ -49,6 +51,7 @@ mod schedules;
 mod served;
 mod site;
 mod stream;
+mod submit;
 #[cfg(test)]
 mod tests;
 mod unknown;
@@ -202,7 +205,7 @@ impl Site {
             Ok(target) => target,
             Err(response) => return Routed::respond(response),
         };
-        let mut routed = self.handle_target(head, body, &target);
+        let mut routed = self.handle_target(head, body, &target, actor.map(Arc::as_ref));
         match &mut routed.action {
             // Posts are neither scoped nor audited.
             Next::Request(sender, _) if !target.permission.is_for_senders() => {
@@ -237,12 +240,25 @@ impl Site {
             })
     }
 
-    fn handle_target(&self, head: &Head<'_>, body: &[u8], target: &Target<'_>) -> Routed {
+    fn handle_target(
+        &self,
+        head: &Head<'_>,
+        body: &[u8],
+        target: &Target<'_>,
+        actor: Option<&Actor>,
+    ) -> Routed {
         let respond = Routed::respond;
         let query = |kind| {
             let handler = target.handler;
             let allowed = self.origins.allowed(head);
-            let action = Next::Query(Query { kind, handler, allowed, history: None, actor: None });
+            let action = Next::Query(Query {
+                kind,
+                handler,
+                allowed,
+                history: None,
+                actor: None,
+                refused_form: None,
+            });
             Routed { action, events: Vec::new() }
         };
         match target.endpoint {
@@ -254,21 +270,9 @@ impl Site {
                 )),
                 None => respond(Response::empty(404)),
             },
-            Endpoint::AskWhatIf => {
-                let action = match page::what_if(body) {
-                    Ok(request) => Next::Request(None, request::Request::WhatIf(request)),
-                    Err(response) => Next::Respond(response.handler(target.handler)),
-                };
-                Routed { action, events: Vec::new() }
+            Endpoint::AcknowledgeForm | Endpoint::AskWhatIf | Endpoint::OverrideForm => {
+                Routed { action: self.submit(head, body, target, actor), events: Vec::new() }
             }
-            Endpoint::AcknowledgeForm => match acknowledge_form::read(body) {
-                Ok(request) => Routed { action: Next::Request(None, request), events: Vec::new() },
-                Err(response) => respond(response.handler(target.handler)),
-            },
-            Endpoint::OverrideForm => match override_form::read(body) {
-                Ok(request) => Routed { action: Next::Request(None, request), events: Vec::new() },
-                Err(response) => respond(response.handler(target.handler)),
-            },
             Endpoint::Description => {
                 let response = page::description(self, head).handler(target.handler);
                 respond(self.add_api_headers(response, head))
@@ -498,7 +502,14 @@ impl Site {
         events.append(&mut params.events);
         let handler = target.handler;
         let allowed = self.origins.allowed(head);
-        Ok(Next::Query(Query { kind, handler, allowed, history: None, actor: None }))
+        Ok(Next::Query(Query {
+            kind,
+            handler,
+            allowed,
+            history: None,
+            actor: None,
+            refused_form: None,
+        }))
     }
 }
 

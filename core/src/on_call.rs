@@ -22,6 +22,7 @@ mod shift_changes;
 mod shortened;
 mod steps;
 pub(crate) mod store;
+pub(crate) mod submission;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timeline;

@@ -76,6 +76,8 @@ pub enum Response {
     AcknowledgementExpired,
     /// The valid alerts were stored. Holds one error message per rejected alert, in request order.
     AlertsPosted(Vec<String>),
+    /// The acknowledgement or the override had ended before the request, which has changed nothing.
+    AlreadyEnded,
     /// The beat was accepted.
     BeatAccepted,
     /// What a reload would change, as JSON.

@@ -13,6 +13,7 @@ pub(crate) mod complete;
 mod conditions;
 mod context;
 mod cover;
+pub(crate) mod error_page;
 mod filter;
 mod firing;
 mod form;
@@ -37,6 +38,7 @@ mod settings;
 pub(crate) mod silences;
 pub(crate) mod status;
 mod subjects;
+mod submission;
 #[cfg(test)]
 mod tests;
 mod timeline;
@@ -50,7 +52,8 @@ use core::fmt;
 pub(crate) use self::acknowledge::{Outcome, PATH as ACKNOWLEDGE_PATH, parse_matcher_sets};
 pub(crate) use self::conditions::write_set;
 use self::context::Context;
-pub(crate) use self::schedules::{PATH as ON_CALL_PATH, changed_schedule_link};
+pub(crate) use self::context::RefusedForm;
+pub(crate) use self::schedules::{OverrideOutcome, PATH as ON_CALL_PATH};
 pub use self::{
     alerts::Choice as AlertsChoice, context::About, form::Prefill, history::Choice as PastChoice,
     rendered::Rendered, silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
@@ -138,6 +141,8 @@ pub(crate) struct HttpInputs<'a> {
     pub(crate) actor: Option<&'a Actor>,
     /// The time and the status code of the last refused post.
     pub(crate) refused_post: Option<(Timestamp, u16)>,
+    /// The form that the page shows again.
+    pub(crate) refused_form: Option<&'a RefusedForm>,
 }
 
 impl fmt::Debug for RenderInputs<'_> {
@@ -266,7 +271,7 @@ impl Page {
     /// Renders the page for a request.
     pub(crate) fn render_for(
         &self,
-        HttpInputs { actor, refused_post }: HttpInputs<'_>,
+        HttpInputs { actor, refused_post, refused_form }: HttpInputs<'_>,
         about: About<'_>,
         view: &View,
         now: Timestamp,
@@ -283,6 +288,7 @@ impl Page {
             forecast: foresee,
             actor,
             refused_post,
+            refused_form,
         };
         match self {
             Self::Alerts(AlertsChoice { on_call: Some(choice), .. }) => schedules::page(cx, choice),

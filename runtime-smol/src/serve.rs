@@ -69,11 +69,16 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    fn observe_refusal(&self, head: &OwnedHead, response: &Response) {
+    /// Logs a response if it is an error, and makes it a page for a browser.
+    fn finish_refusal(&self, head: &OwnedHead, response: Response) -> Response {
         // Borrowing the head allocates, so skip it for successful requests.
-        if response.status >= 400 {
-            head.with(|head| self.refusals.observe(head, response, &self.traffic));
+        if response.status < 400 {
+            return response;
         }
+        head.with(|head| {
+            self.refusals.observe(head, &response, &self.traffic);
+            self.site.with_error_page(head, response)
+        })
     }
 }
 
@@ -95,7 +100,7 @@ pub(crate) async fn respond(
     let admitted = match authenticate(server, &peer, &head).await {
         Ok(admitted) => admitted,
         Err(response) => {
-            server.observe_refusal(&head, &response);
+            let response = server.finish_refusal(&head, response);
             discard(&head, body).await;
             return Ok(assemble(response, None, is_head, serving));
         }
@@ -111,7 +116,7 @@ pub(crate) async fn respond(
             future::or(dispatched, late).await?
         }
     };
-    server.observe_refusal(&head, &response);
+    let response = server.finish_refusal(&head, response);
     let metrics_guard = MetricsGuard::new(&server.traffic, head.method.clone(), &response, begun);
     let tail = rest.map(|rest| Tail::new(rest, metrics_guard, &server.buffer_pool, server.log));
     if server.mailbox.is_traced.load(Relaxed) {

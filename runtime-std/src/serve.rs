@@ -112,6 +112,7 @@ impl Server {
         self.refusals.on_request(head, &self.traffic);
         self.check(peer, head)
             .inspect_err(|response| self.refusals.observe(head, response, &self.traffic))
+            .map_err(|response| self.site.with_error_page(head, response))
     }
 
     /// Returns whether a request may have to wait for other readers of history.
@@ -208,6 +209,7 @@ impl Server {
         let result = log_panic(self.log, || self.dispatch(head, body, actor, begun));
         let (response, rest) = result.unwrap_or_else(|| (response::internal_error(), None));
         self.refusals.observe(head, &response, &self.traffic);
+        let response = self.site.with_error_page(head, response);
         let method = head.method;
         let streaming = rest.map(|rest| {
             let status = response.status;

@@ -2,33 +2,43 @@
 
 use alloc::{boxed::Box, format, string::String};
 
-use super::{Head, Response, Site, decode::limit_to_seen, head::parse_query};
+use super::{
+    Head, Response, Site,
+    decode::limit_to_seen,
+    form::{Fields, record_id},
+    head::parse_query,
+    route::Endpoint,
+};
 use crate::{
     label::Mode,
-    on_call::{AcknowledgementDraft, EscalationDraft, EscalationError},
+    on_call::{
+        AcknowledgementDraft, EscalationDraft, EscalationError, submission::AlertsSubmission,
+    },
     request::{self, Request, RequestError, RequestResult},
     time::duration::parse_prometheus,
     ui::{self, About, Outcome},
 };
 
 /// Parses a submitted form, which creates an acknowledgement, expires one, or escalates.
-pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
-    let pairs = parse_query(&String::from_utf8_lossy(body));
+pub(super) fn read(pairs: &Fields) -> Result<Request, String> {
     let all = |name| pairs.iter().filter(move |(key, _)| key == name).map(|(_, text)| &**text);
     let last = |name| all(name).next_back().unwrap_or_default().trim();
     if !last("expire").is_empty() {
         return Ok(Request::ExpireAcknowledgement(last("expire").into()));
     }
     let sets = ui::parse_matcher_sets(Mode::Utf8, all("matchers"))
-        .map_err(|why| refuse(&format!("{why}")))?;
+        .map_err(|why| unchanged(&format!("{why}")))?;
     let duration = Some(last("duration")).filter(|it| !it.is_empty()).map(parse_prometheus);
-    let duration =
-        duration.transpose().map_err(|why| refuse(&format!("{why}; use a duration such as 2h")))?;
+    let duration = duration
+        .transpose()
+        .map_err(|why| unchanged(&format!("{why}; use a duration such as 2h")))?;
     let draft =
         AcknowledgementDraft::new(sets, last("author").into(), last("comment").into(), duration);
     let fingerprints = all("fingerprints").next_back().map(|it| it.split(','));
-    let draft = limit_to_seen(draft, fingerprints, all("seenAt").next_back())
-        .map_err(|why| refuse(&why))?;
+    let mut draft = limit_to_seen(draft, fingerprints, all("seenAt").next_back())
+        .map_err(|why| unchanged(&why))?;
+    let acknowledgements = last("acknowledgements").split(' ').map(Into::into).collect();
+    draft.submission = record_id(pairs).map(|id| AlertsSubmission { id, acknowledgements });
     if !last("escalate").is_empty() {
         return Ok(Request::Escalate(Box::new(EscalationDraft(draft))));
     }
@@ -38,9 +48,11 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
 /// Responds to a submitted form, usually by returning to its page. Returns `None` for the errors
 /// that any request can get.
 pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> Option<Response> {
+    let refuse = |reason: &str| Some(site.refuse_form(head, Endpoint::AcknowledgeForm, reason));
     let (outcome, record) = match result {
         Ok(request::Response::Acknowledged(id)) => (Outcome::ACKNOWLEDGED, Some(&**id)),
         Ok(request::Response::Escalated(it)) => (Outcome::ESCALATED, Some(&*it.id)),
+        Ok(request::Response::AlreadyEnded) => (Outcome::ALREADY_ENDED, None),
         Ok(_) => (Outcome::UNACKNOWLEDGED, None),
         Err(RequestError::NotFound) => (Outcome::NOT_FOUND, None),
         Err(RequestError::Escalation(EscalationError::Outdated)) => (Outcome::OUTDATED, None),
@@ -49,9 +61,9 @@ pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> O
             | RequestError::Escalation(EscalationError::NoAlerts),
         ) => (Outcome::LATE, None),
         Err(RequestError::Escalation(why)) => {
-            return Some(Response::text(400, format!("Nothing was escalated: {why}.\n")));
+            return refuse(&format!("Nothing was escalated: {why}."));
         }
-        Err(RequestError::Invalid(error)) => return Some(refuse(error)),
+        Err(RequestError::Invalid(error)) => return refuse(&unchanged(error)),
         Err(_) => return None,
     };
     let prefix = &site.mount.link_prefix(head);
@@ -60,9 +72,6 @@ pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> O
     Some(Response::redirect(303, outcome.link(about, &query, record), false))
 }
 
-fn refuse(why: &str) -> Response {
-    Response::text(
-        400,
-        format!("Nothing was acknowledged or escalated: {why}. Go back and try again.\n"),
-    )
+fn unchanged(why: &str) -> String {
+    format!("Nothing was acknowledged or escalated: {why}.")
 }

@@ -63,6 +63,12 @@ impl<'a> Head<'a> {
         self.media_type() == "application/json"
     }
 
+    /// Returns whether a browser is going to show the response as a page.
+    pub(super) fn wants_page(&self) -> bool {
+        self.header("accept").is_some_and(|types| types.starts_with("text/html"))
+            && self.header("sec-fetch-dest") != Some("empty")
+    }
+
     /// Returns whether the `Accept` header allows JSON.
     pub(super) fn accepts_json(&self) -> bool {
         let accept = self.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case("accept"));

@@ -6,7 +6,7 @@ use super::{
     Head, Query, Response, WhatIfRequest,
     head::parse_query,
     query_context::{ForecastSubject, QueryContext},
-    route::prefix_of,
+    route::{Endpoint, prefix_of},
     site::Site,
 };
 use crate::{
@@ -50,10 +50,14 @@ pub(super) fn render(
         foresee: Some(&|id| foresee(view, now, ForecastSubject::Alert(id))),
     };
     let stored = query.history_files(view, now);
-    let http =
-        HttpInputs { actor: query.actor.as_deref(), refused_post: traffic.last_refused_post };
+    let http = HttpInputs {
+        actor: query.actor.as_deref(),
+        refused_post: traffic.last_refused_post,
+        refused_form: query.refused_form.as_deref(),
+    };
     let rendered = page.render_for(http, about, view, now, inputs, &stored);
-    let response = Response::empty(rendered.status)
+    let status = if query.refused_form.is_some() { 400 } else { rendered.status };
+    let response = Response::empty(status)
         .header("Content-Type", rendered.content_type)
         .header("Content-Security-Policy", CONTENT_POLICY)
         .header("X-Content-Type-Options", "nosniff")
@@ -67,15 +71,14 @@ pub(super) fn render(
 }
 
 /// Parses the submitted what-if form.
-pub(super) fn what_if(body: &[u8]) -> Result<WhatIfRequest, Response> {
-    let pairs = parse_query(&String::from_utf8_lossy(body));
+pub(super) fn what_if(pairs: &[(String, String)]) -> Result<WhatIfRequest, String> {
     let last = |name: &str| pairs.iter().rev().find(|(key, _)| key == name).map(|(_, text)| text);
     let extensions = last("extensions").map(|it| &**it).filter(|it| !it.trim().is_empty());
     let config = super::what_if::joined(last("config").map_or("", |it| it), extensions);
     let since = last("since").map_or("7d", |since| &**since);
     match duration::parse_prometheus(since) {
         Ok(since) => Ok(WhatIfRequest::Begin { config, since }),
-        Err(_) => Err(Response::text(400, "since must be a duration such as 7d\n")),
+        Err(_) => Err("since must be a duration such as 7d".into()),
     }
 }
 
@@ -91,7 +94,7 @@ pub(super) fn what_if_redirect(
             let number = job.as_ref().map_or(0, |job| job.number);
             Response::redirect(303, format!("{prefix}/what-if?id={number}"), false)
         }
-        Err(error) => Response::text(400, format!("{error}\n")),
+        Err(error) => site.refuse_form(head, Endpoint::AskWhatIf, error),
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{
     persist::LazyFile,
     silence::{Draft, States},
     time::Timestamp,
-    ui::{Asset, Page},
+    ui::{Asset, Page, RefusedForm},
     view::{AlertFilter, View},
 };
 
@@ -25,6 +25,8 @@ pub struct Query {
     pub(super) history: Option<Vec<LazyFile>>,
     /// The sender, if access rules were applied to the request.
     pub(super) actor: Option<Arc<Actor>>,
+    /// The form that a page shows again.
+    pub(super) refused_form: Option<Box<RefusedForm>>,
 }
 
 impl Query {

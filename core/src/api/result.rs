@@ -45,6 +45,7 @@ impl Site {
             Ok(
                 Response::AlertsPosted(_)
                 | Response::AcknowledgementExpired
+                | Response::AlreadyEnded
                 | Response::BeatAccepted
                 | Response::OverrideEnded
                 | Response::SilenceExpired,
@@ -69,6 +70,9 @@ impl Site {
                 Http::text(500, format!("{error}\n"))
             }
             Err(error @ RequestError::Stopping) => Http::text(503, format!("{error}\n")),
+            Err(error) if is_form(Endpoint::AcknowledgeForm) || is_form(Endpoint::OverrideForm) => {
+                Http::text(status(&error), format!("{error}\n"))
+            }
             Err(error) => api(Http::message(status(&error), &error.to_string())),
         });
         response.handler(target.map_or("", |it| it.handler))

@@ -22,7 +22,7 @@ use super::{
     notification_log::{self, Merged, is_outside},
     notifier::{self, Report},
     observation::Observation,
-    on_call::{self, Selection, acknowledge, escalate, evidence, false_alarms, hold},
+    on_call::{self, Selection, acknowledge, escalate, evidence, false_alarms, hold, submissions},
     parts::Parts,
     phase::{Phase, Scope},
     pipeline::Flush,
@@ -947,6 +947,11 @@ impl Engine {
         now: Now,
         draft: &AcknowledgementDraft,
     ) -> Result<Handled, RequestError> {
+        if let Some(earlier) =
+            submissions::screen_alerts(now.wall, draft, &self.state, &self.records)?
+        {
+            return Ok(Handled::Journaled(Ok(earlier), "the form was applied"));
+        }
         let created = acknowledge::create(now.wall, draft, &mut self.state, &mut self.records);
         let new = created.map_err(|error| match error {
             AcknowledgementError::NoAlerts => RequestError::NothingToAcknowledge,
@@ -962,8 +967,11 @@ impl Engine {
         if let Ok(Some(ended)) = &result {
             self.auditor.on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, ended);
         }
-        let result =
-            result.map(|_| Response::AcknowledgementExpired).or(Err(RequestError::NotFound));
+        let result = match result {
+            Ok(Some(_)) => Ok(Response::AcknowledgementExpired),
+            Ok(None) => Ok(Response::AlreadyEnded),
+            Err(_) => Err(RequestError::NotFound),
+        };
         Handled::Journaled(result, "the acknowledgement was expired")
     }
 
@@ -972,7 +980,14 @@ impl Engine {
         now: Now,
         draft: &EscalationDraft,
     ) -> Result<Handled, RequestError> {
-        let id = self.state.next_id();
+        let EscalationDraft(alerts) = draft;
+        if let Some(earlier) =
+            submissions::screen_alerts(now.wall, alerts, &self.state, &self.records)?
+        {
+            return Ok(Handled::Journaled(Ok(earlier), "the form was applied"));
+        }
+        let id =
+            alerts.submission.as_ref().map_or_else(|| self.state.next_id(), |form| form.id.clone());
         let created = escalate::create(&mut self.parts(now).cx, id, draft);
         let escalate::Created { record, steps, ended } =
             created.map_err(RequestError::Escalation)?;
@@ -1065,7 +1080,11 @@ impl Engine {
         now: Now,
         draft: &OverrideDraft,
     ) -> Result<Handled, RequestError> {
-        let id = self.state.next_id();
+        if let Some(earlier) = submissions::screen_shift(now.wall, draft, &self.records)? {
+            return Ok(Handled::Journaled(Ok(earlier), "the form was applied"));
+        }
+        let id =
+            draft.submission.as_ref().map_or_else(|| self.state.next_id(), |form| form.id.clone());
         let schedules = &self.state.config().extensions().schedules;
         let new = draft.accept(now.wall, schedules, self.records.overrides(), id.clone());
         let new = new.map_err(|error| RequestError::Invalid(error.to_string()))?;
@@ -1076,10 +1095,11 @@ impl Engine {
 
     pub(super) fn end_override(&mut self, now: Now, id: &str) -> Result<Handled, RequestError> {
         let old = self.records.overrides().get(id).ok_or(RequestError::NotFound)?;
-        if let Some(ended) = old.ended(now.wall) {
-            self.auditor.on_override_changed(access::END_OVERRIDE, &ended);
-            self.records.write_override(now.wall, ended);
-        }
+        let Some(ended) = old.ended(now.wall) else {
+            return Ok(Handled::Journaled(Ok(Response::AlreadyEnded), "the override was ended"));
+        };
+        self.auditor.on_override_changed(access::END_OVERRIDE, &ended);
+        self.records.write_override(now.wall, ended);
         Ok(Handled::Journaled(Ok(Response::OverrideEnded), "the override was ended"))
     }
 }

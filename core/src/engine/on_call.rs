@@ -9,6 +9,7 @@ pub(super) mod evidence;
 pub(super) mod false_alarms;
 mod heartbeats;
 pub(super) mod hold;
+pub(super) mod submissions;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 

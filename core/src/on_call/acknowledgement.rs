@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::settings::AcknowledgementSettings;
+use super::{settings::AcknowledgementSettings, submission::AlertsSubmission};
 use crate::{
     alert::{self, firing::started_by},
     hash::Fingerprint,
@@ -79,6 +79,8 @@ pub struct AcknowledgementDraft {
     pub(crate) fingerprints: Option<BTreeSet<Fingerprint>>,
     /// When the author saw the alerts. If set, no firing that started later is covered.
     pub(crate) seen_at: Option<Timestamp>,
+    /// The form that has sent it, if one has.
+    pub(crate) submission: Option<AlertsSubmission>,
 }
 
 /// Why an acknowledgement is rejected.
@@ -141,6 +143,7 @@ impl AcknowledgementDraft {
             ends_at: None,
             fingerprints: None,
             seen_at: None,
+            submission: None,
         }
     }
 

@@ -165,6 +165,10 @@ impl ManualEscalations {
         }
     }
 
+    pub(crate) fn contains(&self, id: &str) -> bool {
+        self.by_id.get(id).is_some()
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
     }

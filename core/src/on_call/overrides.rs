@@ -1,12 +1,16 @@
 //! Overrides of schedules: their fields, their validation and their index.
 
 use alloc::{collections::BTreeMap, sync::Arc};
-use core::time::Duration;
+use core::{ops::Range, time::Duration};
 
 use thiserror::Error;
 
-use super::{Schedules, rotation::days_later};
-use crate::{nflog::notified::next, time::Timestamp};
+use super::{Schedules, rotation::days_later, submission::ShiftSubmission};
+use crate::{
+    hash::{Fingerprint, xxh64},
+    nflog::notified::next,
+    time::Timestamp,
+};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -61,6 +65,8 @@ pub struct OverrideDraft {
     /// How many days of `duration` were written as days, weeks or years. They follow the clock of
     /// the schedule, as its handoffs do.
     pub(crate) days: u32,
+    /// The form that has sent it, if one has.
+    pub(crate) submission: Option<ShiftSubmission>,
 }
 
 /// Why an override is rejected or ignored.
@@ -107,6 +113,11 @@ impl Override {
     /// Returns whether a time is in its period.
     pub fn is_active(&self, at: Timestamp) -> bool {
         (self.starts_at..self.ends_at).contains(&at)
+    }
+
+    /// Returns whether it shares an instant with a period.
+    pub(crate) fn overlaps(&self, period: &Range<Timestamp>) -> bool {
+        self.starts_at.max(period.start) < self.ends_at.min(period.end)
     }
 
     /// Returns the override as ended now, unless it has ended already.
@@ -174,6 +185,15 @@ impl Overrides {
     /// Returns the override with this ID.
     pub fn get(&self, id: &str) -> Option<&Arc<Override>> {
         self.0.as_ref()?.values().find_map(|it| it.get(id))
+    }
+
+    /// Returns a digest that changes if an override within a period is created or ended.
+    pub(crate) fn digest(&self, schedule: &str, period: &Range<Timestamp>) -> Fingerprint {
+        let part = |one: &Arc<Override>| {
+            xxh64(&[one.id.as_bytes(), &one.ends_at.parts().0.to_le_bytes()].concat())
+        };
+        let within = self.of(schedule).filter(|one| one.overlaps(period));
+        Fingerprint(within.map(part).fold(0, |digest, part| digest ^ part))
     }
 
     pub(crate) fn insert(&mut self, new: Arc<Override>) {

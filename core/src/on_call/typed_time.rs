@@ -2,7 +2,13 @@
 
 use alloc::{format, string::String};
 
-use crate::time::{Stamp, Timestamp, rfc3339::parse_rfc3339};
+use crate::{
+    interval::Location,
+    time::{
+        Stamp, Timestamp,
+        rfc3339::{parse_rfc3339, utc_millis},
+    },
+};
 
 /// Parses a time [with an offset](parse_printed_time), or a date with an optional time on the clock
 /// of a named zone.
@@ -36,6 +42,14 @@ pub fn parse_printed_time(text: &str) -> Option<Stamp> {
     }
     let (minutes, zone) = text.split_at_checked("2027-01-04 09:00".len())?;
     parse_rfc3339(text).or_else(|_| parse_rfc3339(&format!("{minutes}:00{zone}"))).ok()
+}
+
+/// Formats a time to the minute on the clock of a location, as `2027-01-04T09:00`.
+pub(crate) fn format_local(at: Timestamp, location: &Location) -> String {
+    let utc = at.parts().0;
+    let mut text = utc_millis(Timestamp::from_parts(utc + location.offset_seconds(utc), 0));
+    text.truncate("2027-01-04T09:00".len());
+    text
 }
 
 /// Parses a date with an optional time and without an offset, as seconds since 1970.

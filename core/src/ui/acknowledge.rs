@@ -20,7 +20,7 @@ pub(crate) use self::outcome::Outcome;
 use super::{
     access,
     alert_parts::firing_link,
-    context::Context,
+    context::{Context, RefusedForm},
     formatting::{ANNOTATION_TEXT_MAX, excerpt, linked, of_total, plural, short},
     layout::{self, Head, Tab},
     on_call,
@@ -254,20 +254,21 @@ fn page(
                 " outside your scope, and cannot be " (purpose.verb()) "d by you."
             }
         }
-        (acknowledgements(cx, &firing, query))
-        (manual_escalations(cx, &firing))
-        div.split {
-            div { (list(cx, &firing, ids)) }
+        // The form comes first, so that its button is on a phone's first screen.
+        div.split data-acknowledgements=(on_call::acknowledgement_ids(cx, &firing)) {
             div {
                 @if let Some(button) = &button {
                     (form::form(cx, (purpose, button), filter, &allowed, &action))
                 } @else if purpose == Purpose::Escalate && !allowed.is_empty() {
                     p { "These alerts have no next step that you can escalate to." }
                 }
+                (manual_escalations(cx, &firing))
+                (acknowledgements(cx, &firing, query))
                 @if purpose == Purpose::Acknowledge {
                     p { (on_call::escalate_link(cx, ids, &action)) }
                 }
             }
+            div { (list(cx, &firing, ids)) }
         }
     };
     frame(cx, query, &main)
@@ -280,7 +281,8 @@ fn last<'a>(query: &'a Query, name: &str) -> Option<&'a str> {
 /// Returns a query without some parameters, and without the outcome of the last action.
 fn without<'a>(query: &'a Query, names: &[&str]) -> Vec<(&'a str, &'a str)> {
     let pairs = query.iter().map(|(name, value)| (&**name, &**value));
-    pairs.filter(|it| it.0 != outcome::DONE && !names.contains(&it.0)).collect()
+    let outcomes = [outcome::DONE, RefusedForm::PARAMETER];
+    pairs.filter(|(name, _)| !outcomes.contains(name) && !names.contains(name)).collect()
 }
 
 fn frame(cx: Context<'_>, query: &Query, main: &Markup) -> Markup {

@@ -40,6 +40,15 @@ pub(super) struct Context<'a> {
     pub(super) actor: Option<&'a Actor>,
     /// The time and the status code of the last refused post.
     pub(super) refused_post: Option<(Timestamp, u16)>,
+    /// The form that the page shows again.
+    pub(super) refused_form: Option<&'a RefusedForm>,
+}
+
+/// A submitted form that has changed nothing. Its page is shown again, as it was filled in.
+#[derive(Clone, Debug)]
+pub(crate) struct RefusedForm {
+    pub(crate) reason: String,
+    pub(crate) fields: Vec<(String, String)>,
 }
 
 impl<'a> Context<'a> {

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 
 use super::{
     acknowledge::Purpose,
-    context::{Context, encode},
+    context::Context,
     formatting::{grouped, plural, short},
     paging::PAGE_ALERTS_MAX,
     people, seen,
@@ -90,12 +90,6 @@ impl<'a> Acknowledged<'a> {
         if !cx.may_act_on(Permission::Acknowledge, alerts) {
             return html! {};
         }
-        let path = |id: &&str| {
-            let mut path = String::from("acknowledgements/");
-            encode(&mut path, id);
-            path
-        };
-        let paths: Vec<String> = self.ids.iter().take(PAGE_ALERTS_MAX).map(path).collect();
         html! {
             @if self.covered < self.total {
                 button.only-script.main[is_main] type="button" data-take { "Acknowledge" }
@@ -104,8 +98,9 @@ impl<'a> Acknowledged<'a> {
             } @else {
                 a.btn.no-script href=(link) { "Unacknowledge…" }
             }
-            @if !paths.is_empty() {
-                button.only-script type="button" data-leave=(paths.join(" "))
+            @if !self.ids.is_empty() {
+                button.only-script type="button" data-leave=(acknowledgement_ids(cx, alerts))
+                    data-link=(link)
                     data-others[self.covers_others(cx, alerts)] { "Unacknowledge" }
             }
         }
@@ -117,6 +112,13 @@ impl<'a> Acknowledged<'a> {
         let mut all = self.ids.iter().filter_map(|id| cx.view.acknowledgements().get(id));
         all.any(|it| other_alerts(it, &shown).next().is_some())
     }
+}
+
+/// Returns the IDs of all active acknowledgements of some alerts, separated by spaces.
+pub(super) fn acknowledgement_ids(cx: Context<'_>, alerts: &[&Entry]) -> String {
+    let known = cx.view.acknowledgements();
+    let active = alerts.iter().flat_map(|entry| known.all_active(entry.nflog_hash, cx.now));
+    Vec::from_iter(BTreeSet::from_iter(active.map(|one| &*one.id))).join(" ")
 }
 
 /// Returns the hashes of an acknowledgement's alerts that are not `shown`.

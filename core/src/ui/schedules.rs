@@ -1,11 +1,13 @@
 //! The On-call page: who is on call, the shifts of four weeks, and the overrides.
 
 mod form;
+mod outcome;
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use maud::{Markup, html};
 
+pub(crate) use self::outcome::OverrideOutcome;
 use super::{
     context::{About, Context, link},
     layout::{self, Head, Tab},
@@ -26,17 +28,14 @@ pub(crate) const PATH: &str = "/on-call";
 /// Maximum shifts listed for each of several schedules. A link leads to all of them.
 const OVERVIEW_SHIFTS_MAX: usize = 6;
 
-/// What a form can do to an override, as values of the query parameter `done`.
-const OUTCOMES: [&str; 2] = ["ended", "created"];
-
 /// The query of the page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Choice {
     schedule: Option<String>,
     /// The start and the end of the shift to take.
     shift: Option<(Timestamp, Timestamp)>,
-    /// What the last form did to an override: one of [`OUTCOMES`].
-    outcome: Option<&'static str>,
+    /// What the last form did to an override.
+    outcome: Option<OverrideOutcome>,
     /// The filters of other pages that the query has, each with its error.
     refused: Vec<(String, String)>,
 }
@@ -49,19 +48,9 @@ impl Choice {
         };
         let refused =
             ["q", "filter", "person", "receiver", "state"].into_iter().filter_map(refuse).collect();
-        let outcome = OUTCOMES.into_iter().find(|it| last("done").as_deref() == Some(it));
+        let outcome = last("done").as_deref().and_then(OverrideOutcome::read);
         Self { schedule: last("schedule"), shift: time("start").zip(time("end")), outcome, refused }
     }
-}
-
-/// Returns the link to the page that says that an override was created, or else ended.
-pub(crate) fn changed_schedule_link(
-    about: About<'_>,
-    name: Option<&str>,
-    is_created: bool,
-) -> String {
-    let done = ("done", OUTCOMES[usize::from(is_created)]);
-    link(about, PATH, &[name.map(|it| ("schedule", it)).as_slice(), &[done]].concat())
 }
 
 /// Returns the link to one schedule, or to all.
@@ -79,9 +68,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
         _ => html! {
             h1 { "On-call" }
             (layout::errors(&choice.refused))
-            @if let Some(done) = choice.outcome {
-                p.card #outcome role="status" { b { "You " (done) " an override." } }
-            }
+            @if let Some(outcome) = choice.outcome { (outcome.show()) }
             @for warning in cx.view.roster().warnings(cx.now) {
                 p.warning { "Warning: " (warning) "." }
             }

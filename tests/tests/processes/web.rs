@@ -3,6 +3,7 @@
 
 mod access;
 mod egress;
+mod error_pages;
 mod eviction;
 mod half_close;
 mod http2;
@@ -48,6 +49,7 @@ on_both! {
     access::every_route_needs_its_permission,
     access::overrides_are_audited_under_the_name_of_the_user,
     access::only_the_proxy_names_users,
+    error_pages::a_browser_gets_errors_as_pages,
     access::rules_come_and_go_with_reloads,
     access::only_verified_certificates_name_users,
     access::other_origins_cannot_write_as_a_user,

@@ -443,9 +443,34 @@ fn the_page_counts_the_other_alerts_of_an_acknowledgement() {
 fn the_page_lists_every_acknowledgement_of_an_alert() {
     let mut server = Server::start();
     let link = "/acknowledge?filter=alertname%3D%22Slow%22";
-    let form = server.form(link);
-    (0..2).for_each(|_| assert_eq!(server.submit(link, OWN, &form).status, 303));
+    (0..2).for_each(|_| drop(server.acknowledge("alertname", "Slow")));
     assert_eq!(server.get(link).matches("name=\"expire\"").count(), 2);
+}
+
+#[test]
+fn a_form_that_reaches_two_members_creates_the_same_record() {
+    let link = "/acknowledge?filter=alertname%3D%22Disk%22";
+    let form = Server::start().form(link);
+    let [mut first, mut second] = [Server::start(), Server::start()];
+    // The members no longer draw the same IDs.
+    second.acknowledge("alertname", "Slow");
+    let results = [&mut first, &mut second].map(|member| member.submit(link, OWN, &form));
+    assert_eq!((results[0].status, &results[0]), (303, &results[1]));
+}
+
+#[test]
+fn an_escalation_form_shows_a_new_acknowledgement_first_and_counts_once() {
+    let mut server = Server::start();
+    let link = "/acknowledge?filter=alertname%3D%22Disk%22&action=escalate";
+    let outdated = server.form(link);
+    server.acknowledge("alertname", "Disk");
+    assert!(text(&server.submit(link, OWN, &outdated)).contains("<ann> has acknowledged"));
+    let form = server.form(link);
+    server.play_until(3);
+    let first = server.submit(link, OWN, &form);
+    assert!(value(&first, "Location").is_some_and(|page| page.ends_with("done=escalated")));
+    assert_eq!(server.submit(link, OWN, &form), first);
+    assert!(server.read(link).contains("Escalate now to lead"));
 }
 
 #[test]

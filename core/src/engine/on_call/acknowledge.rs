@@ -23,7 +23,7 @@ pub(in crate::engine) fn create(
     state: &mut State,
     records: &mut OnCallStore,
 ) -> Result<Acknowledgement, AcknowledgementError> {
-    let id = state.next_id();
+    let id = draft.submission.as_ref().map_or_else(|| state.next_id(), |form| form.id.clone());
     store(now, id, draft, state.alerts().iter().map(|(_, entry)| entry), state.config(), records)
 }
 

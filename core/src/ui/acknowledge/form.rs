@@ -17,13 +17,17 @@ use crate::{
     id::AlertId,
     label::Matcher,
     on_call::acknowledgement::{ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
-    time::duration::format_prometheus,
+    time::duration::{format_prometheus, parse_prometheus},
     ui::{
         conditions::write_set,
         context::Context,
         cover::cover,
-        formatting::{and, long, part_prefix, plural},
-        people, seen,
+        formatting::{and, long, part_prefix, plural, short},
+        on_call::acknowledgement_ids,
+        people,
+        problems::worst,
+        seen, subjects,
+        submission::id_field,
     },
     wire::json::Json,
 };
@@ -117,18 +121,21 @@ pub(super) fn form(
     html! {
         form.card id=(purpose.verb()) method="post" action=(action) aria-label=(purpose.title())
             data-covers=(json.text) {
+            (summary(cx, firing))
+            (id_field(cx))
+            input type="hidden" name="acknowledgements" value=(acknowledgement_ids(cx, firing));
             @for set in &sets { input type="hidden" name="matchers" value=(set.to_string()); }
             input type="hidden" name="fingerprints" value=(seen::fingerprints(firing));
             input type="hidden" name="seenAt" value=(seen::time(firing, cx.now));
             div.field {
                 label for="author" { "Your name" }
                 input.in #author name="author" required autocomplete="name"
-                    value=[cx.user()] readonly[cx.user().is_some()]
+                    value=[cx.user().or(cx.filled("author"))] readonly[cx.user().is_some()]
                     maxlength=(ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX);
             }
             div.field {
                 label for="comment" { "Comment (optional)" }
-                input.in #comment name="comment" autocomplete="off"
+                input.in #comment name="comment" value=[cx.filled("comment")]
                     maxlength=(ACKNOWLEDGEMENT_TEXT_BYTES_MAX);
             }
             @if purpose == Purpose::Acknowledge {
@@ -146,17 +153,33 @@ pub(super) fn form(
     }
 }
 
+/// Names the alerts in one line, since their list follows the form.
+fn summary(cx: Context<'_>, firing: &[&Entry]) -> Markup {
+    let is_acknowledged = |entry: &&&Entry| cx.view.acknowledgement(entry, cx.now).is_some();
+    let acknowledged = firing.iter().filter(is_acknowledged).count();
+    html! { @for first in worst(firing, 1) {
+        p { span {
+            b { bdi { (subjects::name_of(&first.alert.labels)) } }
+            " " bdi { (short(&subjects::subject(&first.alert.labels), 60)) }
+            @if firing.len() > 1 { " and " (plural(firing.len() - 1, "more alert")) }
+            @if acknowledged > 0 { " · " (acknowledged) " acknowledged" }
+        } }
+    } }
+}
+
 fn duration_field(cx: Context<'_>) -> Markup {
     let settings = &cx.view.config.extensions().acknowledgements;
     let hours = HOURS.into_iter().map(|it| Duration::from_secs(it * 3600));
     let durations: BTreeSet<_> =
         hours.filter(|it| *it <= settings.max_duration).chain([settings.duration]).collect();
+    let filled = cx.filled("duration").and_then(|text| parse_prometheus(text).ok());
+    let chosen = filled.filter(|filled| durations.contains(filled)).unwrap_or(settings.duration);
     html! {
         div.field {
             label for="duration" { "For" }
             select.in #duration name="duration" {
                 @for it in durations {
-                    option value=(format_prometheus(it)) selected[it == settings.duration] {
+                    option value=(format_prometheus(it)) selected[it == chosen] {
                         (long(it))
                     }
                 }

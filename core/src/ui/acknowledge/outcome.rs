@@ -29,6 +29,8 @@ impl Outcome<'_> {
     pub(crate) const ACKNOWLEDGED: Self = Self("acknowledged");
     pub(crate) const ESCALATED: Self = Self("escalated");
     pub(crate) const UNACKNOWLEDGED: Self = Self("unacknowledged");
+    /// The acknowledgement had ended before the form arrived.
+    pub(crate) const ALREADY_ENDED: Self = Self("already-ended");
     /// The alerts had resolved.
     pub(crate) const LATE: Self = Self("late");
     /// The alerts had been escalated since the form loaded.
@@ -70,6 +72,9 @@ pub(super) fn show(cx: Context<'_>, query: &Query) -> Markup {
             "You " (it.0) " " @if count == 0 { "the alerts" } @else { (plural(count, "alert")) } "."
         },
         Some(Outcome::UNACKNOWLEDGED) => html! { "You ended the acknowledgement." },
+        Some(Outcome::ALREADY_ENDED) => {
+            html! { "The acknowledgement had already ended, so nothing was changed." }
+        }
         Some(Outcome::LATE) => {
             return failed(
                 "Nothing was acknowledged or escalated: the alerts of the form had resolved.",

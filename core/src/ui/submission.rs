@@ -1,0 +1,49 @@
+//! What the plain forms share: the field that identifies a submission, and the reason and the input
+//! of a form that was refused.
+
+use alloc::string::String;
+
+use maud::{Markup, html};
+
+use super::{
+    context::{About, Context, RefusedForm, link},
+    formatting::{ANNOTATION_TEXT_MAX, excerpt},
+};
+
+impl RefusedForm {
+    /// The query parameter with the reason. It has no effect in a link.
+    pub(crate) const PARAMETER: &str = "refused";
+
+    /// Returns the URL to which a refused form is sent again.
+    pub(crate) fn link(
+        about: About<'_>,
+        path: &str,
+        query: &[(&str, &str)],
+        reason: &str,
+    ) -> String {
+        let reason = excerpt(reason, ANNOTATION_TEXT_MAX);
+        link(about, path, &[query, &[(Self::PARAMETER, &*reason)]].concat())
+    }
+}
+
+impl<'a> Context<'a> {
+    /// Returns the value of a field in the form that was just refused.
+    pub(super) fn filled(self, name: &str) -> Option<&'a str> {
+        let field = self.refused_form?.fields.iter().rfind(|(key, _)| key == name);
+        field.map(|(_, value)| &**value)
+    }
+}
+
+/// Renders the hidden field that tells this page load from others. With it, a form that is sent
+/// again is the same action.
+pub(super) fn id_field(cx: Context<'_>) -> Markup {
+    let (seconds, nanos) = cx.now.parts();
+    html! { input type="hidden" name="formId" value={ (seconds) "-" (nanos) }; }
+}
+
+/// Says why the form of this page was refused, if it was.
+pub(super) fn refusal(cx: Context<'_>) -> Markup {
+    html! { @if let Some(refused) = cx.refused_form {
+        p.card.error #refused data-rejected role="alert" { bdi { (refused.reason) } }
+    } }
+}
