@@ -9,7 +9,7 @@ use alloc::{
 use campana_labels::echo::abbreviate;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::{access, context::Context, formatting::grouped};
+use super::{access, context::Context, formatting::grouped, submission};
 use crate::{access::Permission, time::rfc3339::utc_millis};
 
 /// The tabs of the navigation bar.
@@ -159,7 +159,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                     }
                 }
                 div #notice role="status" aria-live="polite" {}
-                main #main tabindex="-1" { (main) }
+                main #main tabindex="-1" { (submission::refusal(cx)) (main) }
                 (footer(cx))
             }
         }

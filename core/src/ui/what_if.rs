@@ -84,7 +84,7 @@ fn config_form(cx: Context<'_>) -> Markup {
             div.field {
                 label for="config" { "Configuration to try" }
                 textarea.in.mono #config name="config" rows="4" required spellcheck="false"
-                    placeholder="Paste an alertmanager.yml" {}
+                    placeholder="Paste an alertmanager.yml" { (cx.filled("config").unwrap_or_default()) }
                 p.only-script {
                     input #file type="file" accept=".yml,.yaml,text/*" aria-label="Choose a file";
                 }
@@ -93,15 +93,19 @@ fn config_form(cx: Context<'_>) -> Markup {
                 div.field {
                     label for="extensions" { "Extensions file to try" }
                     textarea.in.mono #extensions name="extensions" rows="4" spellcheck="false"
-                        placeholder="Leave empty to keep the server's; write {} for none" {}
+                        placeholder="Leave empty to keep the server's; write {} for none" {
+                        (cx.filled("extensions").unwrap_or_default())
+                    }
                 }
             }
             div.field {
                 label for="since" { "Period" }
                 select.in #since name="since" {
-                    option value="7d" { "the last 7 days" }
-                    option value="24h" { "the last 24 hours" }
-                    option value="14d" { "the last 14 days" }
+                    @for (value, text) in [("7d", "7 days"), ("24h", "24 hours"), ("14d", "14 days")] {
+                        option value=(value) selected[cx.filled("since") == Some(value)] {
+                            "the last " (text)
+                        }
+                    }
                 }
             }
             button.main type="submit" { "Compare" }
