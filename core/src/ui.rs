@@ -35,6 +35,8 @@ mod row_silence;
 mod schedules;
 mod seen;
 mod settings;
+mod silence_fields;
+mod silence_version;
 pub(crate) mod silences;
 pub(crate) mod status;
 mod subjects;
@@ -163,6 +165,8 @@ pub fn asset(name: &str) -> Option<Asset> {
                 include_str!("ui/script/base.js"),
                 include_str!("ui/script/fields.js"),
                 include_str!("ui/script/calendar.js"),
+                include_str!("ui/script/changes.js"),
+                include_str!("ui/script/period.js"),
                 include_str!("ui/script/silence.js"),
                 include_str!("ui/script/actions.js"),
                 include_str!("ui/script/fresh.js"),

@@ -106,7 +106,7 @@ export const faults = {
     await see(page, "typed with care");
     await expireSilence(url, page.url().split("/").pop());
     await expireSilence(url, id);
-    // Expiring a silence that was expired elsewhere is not an error, and the page shows its state.
+    // After the attempt to expire a silence that was expired elsewhere, the page shows its state.
     await page.click("[data-end]");
     await page.locator(".verdict:has-text('Expired')").waitFor();
     // A silence that never existed.
@@ -175,6 +175,7 @@ export const faults = {
       );
       await inspect(page);
       await page.click("text=1 hour");
+      await page.fill("#creator", "carl");
       await page.click("#send");
       await page.waitForURL(/\/silences\/[0-9a-f-]{36}$/);
       const id = page.url().split("/").pop();

@@ -77,6 +77,7 @@ export const looks = {
     await page.goto(world.prefixed + "/#/silences/new?filter=%7Bteam%3D%22web%22%7D");
     await page.waitForURL(/\/am\/silences\/new\?/);
     await see(page, "Silences 2 alerts now");
+    await page.fill("#creator", "carl");
     await page.click("#send");
     await page.waitForURL(/\/am\/silences\/[0-9a-f-]{36}$/);
     await page.click("[data-end]");

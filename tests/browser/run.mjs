@@ -6,6 +6,7 @@
 // one with a peer, and one that runs kubernetes.yml. Without `flows`, only the appearance of the pages
 // is checked. The argument is a regular expression that selects tests by `BINARY VARIANT: TITLE`.
 
+import { changes, plainChanges } from "./changes.mjs";
 import { coverage, formCoverage } from "./coverage.mjs";
 import { faults } from "./faults.mjs";
 import { flows } from "./flows.mjs";
@@ -28,6 +29,7 @@ const scripted = {
   ...faults,
   ...looks,
   ...coverage,
+  ...changes,
   ...schedules,
   ...responder,
   ...scriptedResponder,
@@ -36,7 +38,7 @@ const scripted = {
   ...storms,
   ...scriptedStorms,
 };
-const unscripted = { ...noscript, ...formCoverage, ...schedules, ...responder, ...forms, ...storms };
+const unscripted = { ...noscript, ...formCoverage, ...plainChanges, ...schedules, ...responder, ...forms, ...storms };
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;
 const TEST_TIMEOUT = 300000;

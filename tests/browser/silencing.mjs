@@ -75,7 +75,7 @@ export const silencing = {
   },
 
   "the end time is set by a preset, a duration or the date fields": async ({ browser, url }) => {
-    const { page, close } = await open(browser, { timezoneId: "Europe/Berlin" });
+    const { page, close } = await open(browser, { timezoneId: "Europe/Berlin", memory: { defaultCreator: "olga" } });
     await page.goto(`${url}/silences/new?filter=${encode('alertname="Terse"')}`);
     assert.equal(await span(page), 2 * HOUR);
     await page.click("text=until 09:00");
@@ -98,7 +98,7 @@ export const silencing = {
     const silence = (await all(url)).find((it) => it.id === id);
     assert.deepEqual(
       [silence.startsAt, silence.endsAt, silence.createdBy, silence.comment],
-      ["2099-01-05T18:00:00.000Z", "2099-01-06T18:00:00.000Z", "", ""],
+      ["2099-01-05T18:00:00.000Z", "2099-01-06T18:00:00.000Z", "olga", ""],
     );
     await close();
   },

@@ -6,7 +6,6 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
-use core::time::Duration;
 
 use maud::{Markup, html};
 
@@ -15,36 +14,25 @@ use super::{
     conditions::{self, OPERATORS},
     context::Context,
     cover::{cover, routing_labels},
-    filter::Filters,
-    formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, datetime_local, plural, severity_of, short},
+    filter::{Filters, terms},
+    formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, plural, severity_of, short},
     layout::{self, Head, Tab, errors, severity_icon},
     problems::GroupingLabels,
     rendered::Rendered,
-    seen, subjects,
+    seen,
+    silence_fields::{Texts, times},
+    silence_version, subjects,
 };
 use crate::{
     access::Permission,
     alert::Entry,
     id::AlertId,
-    label::{Labels, Matcher},
+    label::{Labels, Matcher, quote::quote},
     silence::State,
-    time::Timestamp,
     view::{FILTERS_MAX, selects},
     wire::json::Json,
 };
 
-/// The default duration of a silence.
-const DURATION: Duration = Duration::from_secs(2 * 3600);
-/// The preset durations.
-const ENDS: [(&str, &str); 7] = [
-    ("1h", "1 hour"),
-    ("2h", "2 hours"),
-    ("4h", "4 hours"),
-    ("morning", "until 09:00"),
-    ("1d", "1 day"),
-    ("1w", "1 week"),
-    ("own", "custom…"),
-];
 /// The form shows a warning if a silence matches more alerts than this.
 const MANY_ALERTS: usize = 50;
 
@@ -65,10 +53,7 @@ pub struct Prefill {
     is_submitted: bool,
     /// Whether the query exceeds [`PARAMETERS_MAX`].
     is_truncated: bool,
-    creator: String,
-    comment: String,
-    /// Annotations, each `name=value`.
-    annotations: Vec<String>,
+    texts: Texts,
     /// The matcher to remove, given as `SET.INDEX`.
     without: Option<(usize, usize)>,
     /// The name of an alert label to add as a matcher.
@@ -121,9 +106,9 @@ impl Prefill {
                 })),
                 "alert" => prefill.alert = Some(value).filter(|value| !value.is_empty()),
                 "exact" => prefill.is_exact = true,
-                "creator" => prefill.creator = value,
-                "comment" => prefill.comment = value,
-                "annotations" => prefill.annotations = value.lines().map(String::from).collect(),
+                "creator" => prefill.texts.creator = value,
+                "comment" => prefill.texts.comment = value,
+                "annotations" => prefill.texts.annotations = value,
                 "edits" => prefill.edits = Some(value).filter(|value| !value.is_empty()),
                 "without" => {
                     let place = value.split_once('.');
@@ -150,6 +135,8 @@ impl Prefill {
 struct Sets {
     sets: Vec<Vec<Matcher>>,
     errors: Vec<(String, String)>,
+    /// The invalid matchers of each set as text, which stays in its field.
+    invalid: Vec<String>,
     /// The alert's labels that have no matcher.
     left_out: Labels,
 }
@@ -163,25 +150,33 @@ impl Sets {
             errors.push(("…".to_owned(), "the form has too many matchers; use fewer".to_owned()));
         }
         let mut sets: Vec<Vec<Matcher>> = Vec::new();
-        for typed in &prefill.sets {
-            let mut set = Vec::new();
-            for [name, operator, value] in &typed.entries {
+        let mut invalid = Vec::new();
+        for (place, typed) in prefill.sets.iter().enumerate() {
+            let (mut set, mut rejected) = (Vec::new(), Vec::new());
+            for (at, [name, operator, value]) in typed.entries.iter().enumerate() {
                 match conditions::read(name, operator, value) {
+                    _ if prefill.without == Some((place, at)) => {}
                     Ok(matcher) => set.push(matcher),
                     Err(why) => {
-                        errors.push((format!("{name} {operator} {value}"), why.to_string()))
+                        errors.push((format!("{name} {operator} {value}"), why.to_string()));
+                        // Only a regular expression can be invalid.
+                        let operator = if operator == "does not match" { "!~" } else { "=~" };
+                        rejected.push(format!("{name}{operator}{}", quote(value)));
                     }
                 }
             }
-            let read = Filters::for_silences(cx.about.mode, &typed.filters);
-            errors.extend(read.errors.iter().cloned());
-            set.extend(read.matchers);
+            let texts = typed.filters.iter();
+            for text in texts.flat_map(|text| split_matchers(text, prefill.is_submitted)) {
+                let read = Filters::for_silences(cx.about.mode, &[text.to_owned()]);
+                if read.errors.is_empty() {
+                    set.extend(read.matchers);
+                } else {
+                    errors.extend(read.errors);
+                    rejected.push(text.to_owned());
+                }
+            }
             sets.push(set);
-        }
-        if let Some((set, at)) = prefill.without
-            && let Some(set) = sets.get_mut(set).filter(|set| at < set.len())
-        {
-            set.remove(at);
+            invalid.push(rejected.join(" "));
         }
         for matcher in sets.iter().flatten() {
             if let Err(why) = matcher.check_enclosed() {
@@ -205,7 +200,7 @@ impl Sets {
         if sets.is_empty() {
             sets.push(Vec::new());
         }
-        Self { sets, errors, left_out }
+        Self { sets, errors, invalid, left_out }
     }
 
     fn affected<'a>(&self, cx: Context<'a>) -> Vec<&'a Entry> {
@@ -222,6 +217,14 @@ impl Sets {
         json.list(sets, |json, set| conditions::write_set(json, set));
         self.errors.is_empty().then_some(json.text)
     }
+}
+
+/// Splits a text at the spaces between its matchers. The classic syntax would read
+/// `instance=web1 job=node` as one matcher, as it does a link's `summary=disk full, job=node`.
+fn split_matchers(text: &str, is_typed: bool) -> Vec<&str> {
+    let terms = terms::split(text);
+    let matchers = terms.iter().filter(|term| term.contains(['=', '~'])).count();
+    if matchers > 1 && (is_typed || matchers == terms.len()) { terms } else { Vec::from([text]) }
 }
 
 /// Returns the matchers for one alert alone, or with the alerts that are notified together with it.
@@ -244,16 +247,6 @@ fn of_alert(cx: Context<'_>, id: AlertId, entry: &Entry, is_exact: bool) -> Vec<
     exact.map_or(set, |it| it.as_slice().to_vec())
 }
 
-/// The values of the form's other fields.
-struct Fields {
-    starts: Timestamp,
-    ends: Timestamp,
-    creator: String,
-    comment: String,
-    annotations: Vec<String>,
-    is_active: bool,
-}
-
 /// Renders the form page.
 pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
     let edited = prefill.edits.as_ref().map(|id| cx.view.silences.get(id));
@@ -266,38 +259,37 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
         let head = Head::new(Tab::Silences, "Silence not found");
         return Rendered::html(404, layout::frame(cx, head, &main));
     }
-    let mut fields = Fields {
-        starts: cx.now,
-        ends: cx.now + DURATION,
-        creator: prefill.creator.clone(),
-        comment: prefill.comment.clone(),
-        annotations: prefill.annotations.clone(),
-        is_active: false,
-    };
-    let mut sets = Sets::new(cx, prefill);
-    if let Some(silence) = edited.flatten() {
+    let (mut sets, mut texts) = (Sets::new(cx, prefill), prefill.texts.clone());
+    let original = edited.flatten().map(|silence| &**silence);
+    // An expired silence cannot be changed, so it only fills the form for a new one.
+    let edited = original.filter(|silence| silence.state(cx.now) != State::Expired);
+    if let Some(silence) = original {
         if prefill.sets.is_empty() {
             sets.sets = silence.matcher_sets.iter().map(|set| set.as_slice().to_vec()).collect();
-            let annotations = silence.annotations.iter();
-            fields.annotations =
-                annotations.map(|(name, value)| format!("{name}={value}")).collect();
-            fields.creator = silence.created_by.to_string();
-            fields.comment = silence.comment.to_string();
+            texts = Texts::of(silence);
         }
-        (fields.starts, fields.ends) = (silence.starts_at, silence.ends_at);
-        fields.is_active = silence.state(cx.now) == State::Active;
     } else if !prefill.is_submitted && prefill.alert.is_none() && sets.errors.is_empty() {
         sets.sets = sets.sets.into_iter().flat_map(|set| cx.narrow_to_scope(set)).collect();
     }
+    let back =
+        prefill.edits.as_ref().map_or_else(|| "/".to_owned(), |id| format!("/silences/{id}"));
     let title = if prefill.edits.is_some() { "Edit silence" } else { "New silence" };
     let main = html! {
         h1 { (title) }
         @if prefill.alert.is_some() && sets.sets.iter().all(Vec::is_empty) {
             p.error role="alert" { "The alert no longer exists, so its labels are unknown." }
         }
+        @if let Some(expired) = original.filter(|_| edited.is_none()) {
+            p.error #expired role="alert" {
+                "This silence has expired or was replaced, so saving creates a new one."
+            }
+            (silence_version::successors(cx, expired))
+        }
         (access::limits(cx, Permission::Silence))
+        // A browser would restore only some fields, and tell nobody. The script restores all.
         form.split #silence method="get" action=(cx.link("/silences/new", &[]))
-            data-id=[&prefill.edits] {
+            autocomplete="off" data-id=[edited.map(|silence| &silence.id)]
+            data-version=[edited.map(silence_version::as_json)] {
             div {
                 // The default button, which Enter activates. It only updates the preview.
                 button.hide type="submit" tabindex="-1" aria-hidden="true" name="show" value="" {
@@ -308,14 +300,14 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
                 }
                 @if let Some(id) = &prefill.edits { input type="hidden" name="edits" value=(id); }
                 section.card #must { (matcher_fields(&sets)) }
-                (times(cx, &fields, prefill.edits.is_some()))
-                (texts(&fields, cx.user()))
+                (times(cx, edited))
+                (texts.fields(cx.user()))
             }
             div.stick {
                 p #problem.error role="alert" hidden {}
                 div.line.only-script {
                     button.main #send type="button" { "Silence" }
-                    a.btn href=(cx.link("/", &[])) { "Cancel" }
+                    a.btn href=(cx.link(&back, &[])) { "Cancel" }
                 }
                 div.no-script { (cli_fallback(&sets)) }
                 // The style sheet moves the errors, the count and the warnings above the button.
@@ -378,7 +370,7 @@ fn matcher_fields(sets: &Sets) -> Markup {
                     "Add a matcher, such as namespace=\"prod\""
                 };
                 input.in.mono name="filter" aria-label="Add a matcher" autocomplete="off"
-                    spellcheck="false"
+                    spellcheck="false" value=[sets.invalid.get(place)]
                     data-complete="matchers" placeholder=(hint);
             }
         }
@@ -407,83 +399,9 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
                 input.value name="value" value=(value) aria-label=(format!("Value of {name}"))
                     autocomplete="off" spellcheck="false";
             }
-            button.bare type="submit" name="without" value=(place)
+            button.bare.remove type="submit" name="without" value=(place)
                 aria-label=(format!("Remove {name}")) {
                 "×"
-            }
-        }
-    }
-}
-
-fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
-    let chosen = if is_edited { "own" } else { "2h" };
-    html! {
-        // Only the script reads these fields.
-        section.card.only-script #times
-            data-starts=(crate::time::rfc3339::utc_millis(fields.starts))
-            data-ends=(crate::time::rfc3339::utc_millis(fields.ends)) {
-            fieldset.field {
-                legend { "Duration" }
-                div.pickone {
-                    @for (value, text) in ENDS {
-                        label {
-                            input type="radio" name="for"
-                                value=(value) checked[value == chosen]; (text)
-                        }
-                    }
-                }
-                div.own {
-                    label for="duration" { "Custom duration: " }
-                    input.in #duration autocomplete="off" spellcheck="false"
-                        placeholder="90m, 1d 12h";
-                }
-                p.ends {
-                    "Ends " b #end { "at " (cx.clock(fields.ends)) }
-                    ", " span #lasts { (cx.wait(fields.ends)) } "."
-                }
-                p #clock.soft hidden {}
-            }
-            details #own open[is_edited] {
-                summary { "Set the start and end times" }
-                div.two {
-                    div.field {
-                        label for="starts" { "Start" }
-                        input.in #starts type="datetime-local"
-                            value=(datetime_local(cx, fields.starts))
-                            readonly[fields.is_active];
-                    }
-                    div.field {
-                        label for="ends" { "End" }
-                        input.in #ends type="datetime-local"
-                            value=(datetime_local(cx, fields.ends));
-                    }
-                }
-                p { button type="button" data-calendar { "Calendar" } }
-            }
-        }
-    }
-}
-
-fn texts(fields: &Fields, user: Option<&str>) -> Markup {
-    html! {
-        section.card {
-            div.field {
-                label for="comment" { "Comment" }
-                textarea.in #comment name="comment" rows="2"
-                    placeholder="What the next person on call should know" { (fields.comment) }
-            }
-            div.field {
-                label for="creator" { "Your name" }
-                input.in #creator name="creator" value=(user.unwrap_or(&fields.creator))
-                    autocomplete="name" readonly[user.is_some()];
-            }
-            details open[!fields.annotations.is_empty()] {
-                summary { "Annotations" }
-                div.field {
-                    label.hide for="annotations" { "Annotations, one name=value per line" }
-                    textarea.in.mono #annotations name="annotations" rows="2" spellcheck="false"
-                        placeholder="ticket=INFRA-2211" { (fields.annotations.join("\n")) }
-                }
             }
         }
     }
@@ -511,7 +429,7 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
                 }
             } @else {
                 section.card aria-live="polite" aria-labelledby="hit" {
-                    (impact(cx, &affected, true))
+                    (impact(cx, &affected, State::Active))
                 }
                 p.soft #before hidden {}
                 @if !affected.is_empty() {
@@ -525,17 +443,18 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
 }
 
 /// Shows the alerts that a silence mutes.
-pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup {
+pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], state: State) -> Markup {
     html! {
         section.card aria-labelledby="hit" {
-            (impact(cx, affected, is_now))
+            (impact(cx, affected, state))
             (subjects::list(cx, affected, |_| html! {}))
         }
     }
 }
 
 /// Shows the number of alerts that a silence mutes, and the warnings about them.
-fn impact(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup {
+fn impact(cx: Context<'_>, affected: &[&Entry], state: State) -> Markup {
+    let is_now = state != State::Expired;
     let unacked = affected.iter().filter(|entry| {
         severity_of(&entry.alert.labels) == "critical"
             && cx.view.acknowledgement(entry, cx.now).is_none()
@@ -544,7 +463,12 @@ fn impact(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup {
     let count = affected.len();
     html! {
         h2 #hit {
-            @if !is_now { "Would silence " } @else { "Silences " }
+            // In the form, the script changes the verb with the start.
+            @match state {
+                State::Active => "Silences ",
+                State::Pending => "Starts later, and matches ",
+                State::Expired => "Would silence ",
+            }
             @if count == 0 { "no alerts now" } @else { (plural(count, "alert")) " now" }
         }
         @if count == 0 && is_now {

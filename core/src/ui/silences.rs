@@ -14,6 +14,8 @@ use super::{
     layout::{self, Head, Tab, errors, icon, keep},
     maintenance,
     paging::Part,
+    silence_fields::annotation_lines,
+    silence_version::{as_json, successors},
 };
 use crate::{
     access::Permission,
@@ -21,7 +23,6 @@ use crate::{
     on_call::MaintenanceWindow,
     silence::{Silence, State, States},
     view::View,
-    wire::json::Json,
 };
 
 /// Maximum silences on one page.
@@ -302,27 +303,13 @@ fn quick_actions(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
 /// Returns a link to the silence form, prefilled from `silence`.
 fn recreate_link(cx: Context<'_>, silence: &Silence) -> String {
     let sets: Vec<String> = silence.matcher_sets.iter().map(set_text).collect();
-    let annotations: Vec<String> =
-        silence.annotations.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    let annotations = annotations.join("\n");
+    let annotations = annotation_lines(silence);
     let mut pairs: Vec<(&str, &str)> = sets.iter().map(|text| ("filter", &**text)).collect();
     pairs.push(("comment", &silence.comment));
     if !annotations.is_empty() {
         pairs.push(("annotations", &annotations));
     }
     cx.link("/silences/new", &pairs)
-}
-
-/// Serializes the fields by which the script detects that a silence has changed. A change of its
-/// matchers ends a silence.
-fn as_json(silence: &Silence) -> String {
-    let mut json = Json::default();
-    json.object(|json| {
-        json.text("id", &silence.id.0);
-        json.text("endsAt", &crate::time::rfc3339::utc_millis(silence.ends_at));
-        json.text("comment", &silence.comment);
-    });
-    json.text
 }
 
 /// Renders the detail page of a silence.
@@ -362,8 +349,12 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
                         " " (cx.age(silence.ends_at)) " ago, at " (cx.time(silence.ends_at))
                     },
                 }
-                ". Created by " bdi { (short(&silence.created_by, 80)) } "."
+                "."
+                @if !silence.created_by.trim().is_empty() {
+                    " Created by " bdi { (short(&silence.created_by, 80)) } "."
+                }
             } }
+            @if state == State::Expired { (successors(cx, silence)) }
             @if !silence.comment.is_empty() { p.text { bdi { (linked(&silence.comment)) } } }
         }
         @if may_edit(cx, silence) { div.acts data-silence=(as_json(silence)) {
@@ -396,7 +387,7 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
                     }
                 }
             }
-            div { (form::hits(cx, &affected, state != State::Expired)) }
+            div { (form::hits(cx, &affected, state)) }
         }
     };
     layout::frame(cx, Head::new(Tab::Silences, &short(&title, 80)), &main)

@@ -13,7 +13,25 @@ function silence(matchers, createdBy, comment, ms) {
   };
 }
 
-const remove = (id) => json("DELETE", `/api/v2/silence/${encodeURIComponent(id)}`);
+// The attempts without a response, by their matchers.
+const unconfirmed = new Map();
+
+// Creates a silence and returns it, unless an earlier tap has done so without a response.
+async function create(body) {
+  const key = JSON.stringify(body.matchers);
+  const attempt = unconfirmed.get(key) ?? {};
+  unconfirmed.set(key, attempt);
+  const id = (await savedBy(attempt)) ?? (await postAttempt(attempt, body));
+  unconfirmed.delete(key);
+  return { ...attempt.body, id };
+}
+
+// Expires a silence if it is still as shown, and returns it as it was.
+async function expire(shown) {
+  const old = await current(shown);
+  await json("DELETE", `/api/v2/silence/${encodeURIComponent(old.id)}`);
+  return old;
+}
 
 // Applies `act` to each item. Returns the results, a summary of the failures, and a URL to review the first.
 async function each(items, act) {
@@ -24,7 +42,8 @@ async function each(items, act) {
     try {
       done.push(await act(item));
     } catch (error) {
-      const why = error.status === 404 ? "The silence no longer exists" : error.message;
+      const kind = act === unacknowledge ? "acknowledgement" : "silence";
+      const why = error.status === 404 ? `The ${kind} no longer exists` : error.message;
       review ??= error.review;
       failed.set(why, (failed.get(why) ?? 0) + 1);
     }
@@ -36,15 +55,39 @@ async function each(items, act) {
   return { done, text, review };
 }
 
+// A tap this soon after a change, and this near to the tap that made it, was meant for the same button. That may have
+// been replaced meanwhile, with its opposite or with the next row's.
+const SECOND_TAP_MS = 500;
+const SECOND_TAP_PIXELS = 24;
+let lastTap = null;
+let changedAt = Number.NEGATIVE_INFINITY;
+
+// Notes a click, and returns whether it is the second of a pair.
+function isSecondTap(event) {
+  const isNear = lastTap && Math.hypot(event.x - lastTap.x, event.y - lastTap.y) < SECOND_TAP_PIXELS;
+  // A click from the keyboard has no position.
+  lastTap = event.detail ? { x: event.x, y: event.y } : null;
+  return event.detail > 1 || Boolean(lastTap && isNear && event.timeStamp < changedAt + SECOND_TAP_MS);
+}
+
 // Applies `act` to each item, refreshes the page and offers to undo the change. `detail` describes the results.
 async function carryOut(items, act, said, undo, detail = (_done) => "") {
   const { done, text, review } = await each(items, act);
   for (const box of every(".row > input:checked")) box.checked = false;
   await refresh(true);
   if (!done.length) return notice(text, review ? "Review" : "", () => location.assign(review));
+  changedAt = performance.now();
   notice((text || said) + detail(done), "Undo", async () => {
+    const stopWaiting = showWaiting();
     const back = await each(done.flat(), undo);
+    // An expired silence comes back under a new ID, and so on another page.
+    const [restored] = back.done.flat();
+    if (!back.text && restored?.id && one(".acts[data-silence]") && !location.pathname.endsWith(restored.id)) {
+      remember("notice", "Undone.");
+      return location.replace(prefix + silencePath(restored.id));
+    }
     await refresh(true);
+    stopWaiting();
     notice(back.text || "Undone.");
   });
   // A failure stays visible.
@@ -97,12 +140,15 @@ async function hush(button, word) {
     await refresh(true);
     return notice(`${text} Nothing was silenced.`);
   }
-  const post = async (matchers) => ({
-    matchers,
-    ...(await json("POST", "/api/v2/silences", silence(matchers, name, "Silenced for an hour", HOUR))),
-  });
-  await carryOut(done.flat(), post, "Silenced for one hour.", (it) => remove(it.silenceID), matchersOf);
+  const post = (matchers) => create(silence(matchers, name, "Silenced for an hour", HOUR));
+  await carryOut(done.flat(), post, "Silenced for one hour.", expire, matchersOf);
 }
+
+// Returns the IDs of the active acknowledgements on an acknowledge page.
+const acknowledgementsOf = (read) =>
+  one("[data-acknowledgements]", read)?.dataset.acknowledgements.split(" ").filter(Boolean) ?? [];
+
+const unacknowledge = (id) => json("DELETE", `/api/v2/acknowledgements/${encodeURIComponent(id)}`);
 
 // Acknowledges the alerts of a problem, of all selected problems, or of an alert's page. The acknowledge page has the
 // matcher sets that select exactly those.
@@ -112,20 +158,40 @@ async function take(button, word) {
   if (!links.length) return notice("The selected problems are already acknowledged, or outside your scope.");
   const createdBy = await myName("Acknowledge", "Acknowledge");
   if (!createdBy) return;
+  // An alert can be in several rows.
+  const created = [];
   const post = async (link) => {
     const seen = new URLSearchParams({ seen: link.dataset.acknowledge, seenAt: link.dataset.at });
     const read = await page(`${link.href}&${seen}`, "#main");
     if (one("[data-changed]", read)) throw Object.assign(new Error(CHANGED), { review: link.href });
+    const shown = one("[data-leave]", link.parentElement)?.dataset.leave.split(" ") ?? [];
+    if (acknowledgementsOf(read).some((id) => !shown.includes(id) && !created.includes(id)))
+      throw new Error("These alerts have been acknowledged meanwhile. Check by whom");
     const covers = one("[data-covers]", read)?.dataset.covers;
     const why = one("#verdict, #limits.error", read)?.textContent.replace(/\.$/, "");
-    if (!covers) throw new Error(why ?? "Somebody else has just acknowledged this");
+    if (!covers) throw new Error(why ?? "These alerts are already acknowledged");
     const fingerprints = one("[name=fingerprints]", read).value.split(",");
     const body = { matcherSets: JSON.parse(covers), fingerprints, seenAt: link.dataset.at, createdBy };
-    return (await json("POST", "/api/v2/acknowledgements", body)).acknowledgementID;
+    created.push((await json("POST", "/api/v2/acknowledgements", body)).acknowledgementID);
+    return created.at(-1);
   };
-  const undo = (id) => json("DELETE", `/api/v2/acknowledgements/${id}`);
   const part = links.length < places.length ? ` ${links.length} of ${places.length} problems` : "";
-  await carryOut(links, post, `Acknowledged${part}. Repeats and escalation are stopped.`, undo);
+  await carryOut(links, post, `Acknowledged${part}. Repeats and escalation are stopped.`, unacknowledge);
+}
+
+// Ends the acknowledgements of a problem or of an alert's page, unless it has others by now.
+async function leave(button, ids) {
+  const question = "The acknowledgement also covers other alerts. Remove it for all of them?";
+  if ("others" in button.dataset && !(await ask(question, "Unacknowledge all"))) return;
+  const shown = new Set(ids.split(" "));
+  const active = acknowledgementsOf(await page(button.dataset.link, "#main"));
+  const isSeen = active.every((id) => shown.has(id));
+  const { done, text } = await each(isSeen ? active : [], unacknowledge);
+  await refresh(true);
+  if (!isSeen) return notice("The acknowledgement has changed. Check it, and try again.");
+  if (!active.length) return notice("The acknowledgement had already ended, or the alerts have changed.");
+  if (done.length) changedAt = performance.now();
+  notice(text || (done.length > 1 ? `${done.length} acknowledgements removed.` : "Acknowledgement removed."));
 }
 
 const silencesOf = (button, word) =>
@@ -133,21 +199,13 @@ const silencesOf = (button, word) =>
     JSON.parse(place.dataset.silence),
   );
 
-// Returns the stored version of a silence, or null if it has expired. Fails if somebody has edited it.
-async function current({ id, endsAt, comment }) {
-  const { status, ...stored } = await json("GET", `/api/v2/silence/${encodeURIComponent(id)}`);
-  if (status.state === "expired") return null;
-  if (stored.endsAt === endsAt && stored.comment === comment) return stored;
-  throw new Error("The silence has changed. Check it, and try again");
-}
-
 // Posts a silence, and returns the saved silences: the API takes one matcher set for each.
 async function save({ id, matcherSets, ...rest }) {
   const saved = [];
   // The original is replaced last, so that no alert is unmuted in between.
   for (const [i, matchers] of [...(matcherSets ?? [rest.matchers]).entries()].reverse()) {
     const { silenceID } = await json("POST", "/api/v2/silences", { ...rest, matchers, id: i ? undefined : id });
-    saved.push({ ...rest, id: silenceID });
+    saved.push({ id: silenceID, endsAt: rest.endsAt, comment: rest.comment });
   }
   return saved;
 }
@@ -155,7 +213,6 @@ async function save({ id, matcherSets, ...rest }) {
 async function longer(button, word) {
   const move = (ms) => async (shown) => {
     const old = await current(shown);
-    if (!old) throw new Error("The silence has expired or was replaced");
     return save({ ...old, endsAt: new Date(Date.parse(old.endsAt) + ms).toISOString() });
   };
   await carryOut(silencesOf(button, word), move(HOUR), "Extended by one hour.", move(-HOUR));
@@ -164,13 +221,8 @@ async function longer(button, word) {
 async function end(button, word) {
   const all = silencesOf(button, word);
   if (all.length > 1 && !(await ask(`Expire ${all.length} silences?`, "Expire"))) return;
-  const stop = async (shown) => {
-    const old = await current(shown);
-    if (old) await remove(old.id);
-    return old;
-  };
-  const again = (old) => old && save({ ...old, id: undefined });
-  await carryOut(all, stop, all.length > 1 ? "Silences expired." : "Silence expired.", again);
+  const again = (old) => save({ ...old, id: undefined });
+  await carryOut(all, expire, all.length > 1 ? "Silences expired." : "Silence expired.", again);
 }
 
 // Copies the Markdown of a firing. Without HTTPS there is no clipboard, so the text is selected instead.
@@ -227,28 +279,31 @@ const ACTIONS = {
   longer,
   end,
   copy,
-  leave: async (button, paths) => {
-    const question = "The acknowledgement also covers other alerts. Remove it for all of them?";
-    if ("others" in button.dataset && !(await ask(question, "Unacknowledge all"))) return;
-    for (const path of paths.split(" ")) await json("DELETE", `/api/v2/${path}`);
-    await refresh(true);
-    notice("Acknowledgement removed.");
-  },
+  leave,
 };
 
+// The actions that change something, and those of them that are under way, each with its row.
+const CHANGES = ["hush", "take", "leave", "longer", "end"];
+const underWay = new Set();
+
+// Runs the action of a button, if it has one. The button is not the lock, since a refresh or a key can bring another.
 function act(button) {
-  for (const [name, action] of Object.entries(ACTIONS)) {
-    if (name in button.dataset) {
-      const restoreFocus = keepFocus();
-      button.disabled = true;
-      action(button, button.dataset[name])
-        .catch((error) => notice(`Action failed. ${error.message}.`))
-        .finally(() => {
-          button.disabled = false;
-          restoreFocus();
-        });
-      return true;
-    }
-  }
-  return false;
+  const name = Object.keys(ACTIONS).find((name) => name in button.dataset);
+  if (!name) return;
+  const isChange = CHANGES.includes(name);
+  const word = button.dataset[name];
+  const key = JSON.stringify([name, word, button.closest("[data-key]")?.dataset.key]);
+  if (underWay.has(key)) return;
+  underWay.add(key);
+  const restoreFocus = keepFocus();
+  const stopWaiting = isChange ? showWaiting() : () => {};
+  button.ariaBusy = "true";
+  ACTIONS[name](button, word)
+    .catch((error) => notice(`Action failed. ${error.message}.`))
+    .finally(() => {
+      underWay.delete(key);
+      button.ariaBusy = null;
+      stopWaiting();
+      restoreFocus();
+    });
 }

@@ -23,12 +23,18 @@ function dressAuthor(form) {
   const { author } = form.elements;
   if (author.readOnly) return;
   author.value ||= recall("defaultCreator", "");
-  form.addEventListener("submit", () => remember("defaultCreator", author.value.trim()));
+  form.addEventListener("submit", () => author.value.trim() && remember("defaultCreator", author.value.trim()));
 }
 
 // Makes the time fields of the form that takes a shift use the user's time zone.
 function dressTake(form) {
   const zone = isLocal() ? Intl.DateTimeFormat().resolvedOptions().timeZone : "UTC";
+  const { start, end, shiftStart, shiftEnd } = form.elements;
+  // A refused form comes back in the zone in which it was filled in.
+  if (!one("#refused")) {
+    start.value = toField(new Date(shiftStart.value));
+    end.value = toField(new Date(shiftEnd.value));
+  }
   form.elements.zone.value = zone;
   for (const label of every("[data-zone]", form)) label.textContent = zone;
   dressAuthor(form);
@@ -121,9 +127,8 @@ function begin() {
   document.addEventListener("click", (event) => {
     const target = /** @type {any} */ (event.target);
     const button = target.closest?.("button");
-    // The second half of a double click would hit the button that has taken the place of the first.
-    const isDouble = event.detail > 1 && button?.matches("[data-hush], [data-take], [data-leave], [data-end]");
-    if (button && !isDouble) act(button);
+    const isRepeated = isSecondTap(event) && CHANGES.some((name) => button && name in button.dataset);
+    if (button && !isRepeated) act(button);
     if (target.closest?.("[data-keys]")) {
       event.preventDefault();
       showKeys().catch((error) => notice(`${error.message}.`));
@@ -136,6 +141,10 @@ function begin() {
     if (/** @type {any} */ (event.target).id !== "search") return;
     for (const [name, value] of [...event.formData])
       if (value === "" || (name === "rows" && value === "problem")) event.formData.delete(name);
+  });
+  document.addEventListener("submit", (event) => {
+    if (/** @type {any} */ (event.target).method === "post" && !event.defaultPrevented && !event.submitter?.hidden)
+      showWaitingForPage();
   });
   document.addEventListener("keydown", onKey);
   const seconds = Number(recall("refresh", "15"));

@@ -1,235 +1,294 @@
-// The silence form: matchers (parsed by the server), linked time fields, and submission.
+// The silence form: its draft, its matchers (parsed by the server), and its submission.
 
 const MANY_MS = 365 * 86400e3;
+// The summary names times, so it follows the clock.
+const SUMMARY_INTERVAL_MS = 5000;
 
-// Convert times to and from `datetime-local` values, in the user's chosen time zone.
-function toField(at) {
-  const { day, clock } = fieldsOf(at);
-  return `${day}T${clock}`;
+// The fields of a draft besides the matchers. Those of one group are kept together.
+const DRAFT_FIELDS = [["comment"], ["creator"], ["annotations"], ["from"], ["for", "until", "duration"]];
+
+// Parses one `name=value` per line. Either may be a JSON string, which can hold a line break.
+function readAnnotations(text) {
+  const unquote = (part) => {
+    try {
+      return part.startsWith('"') ? JSON.parse(part) : part;
+    } catch {
+      return part;
+    }
+  };
+  const found = new Map();
+  for (const line of text.split("\n").filter((line) => line.trim())) {
+    const parts = /^\s*("(?:[^"\\]|\\.)*"|[^=]*)\s*=(.*)$/s.exec(line);
+    if (!parts) throw new Error(`Annotations: “${line}” has no value; use name=value`);
+    const [name, value] = parts.slice(1).map((part) => unquote(part.trim()));
+    if (found.has(name)) throw new Error(`Annotations: duplicate name ${name}`);
+    found.set(name, value);
+  }
+  return Object.fromEntries(found);
 }
-function fromField(text) {
-  return isLocal() ? new Date(text) : new Date(`${text}Z`);
+
+// Returns the matcher fields as a query.
+function matcherQuery(form) {
+  const pairs = [...new FormData(form)].filter(([name]) => /^(alert|set|name|way|value|filter)$/.test(name));
+  return String(new URLSearchParams(/** @type {any} */ (pairs)));
+}
+
+// Keeps what the user has changed in the history entry of the page, for Back and a reload. The other fields come from
+// the server, so they show what somebody else has changed meanwhile.
+function openDraft(form) {
+  const read = () => {
+    const value = (name) => (name === "duration" && form.elements.until.value ? "" : form.elements[name].value);
+    const groups = DRAFT_FIELDS.map((names) => [names[0], names.map((name) => [name, value(name)])]);
+    return { ...Object.fromEntries(groups), matchers: matcherQuery(form) };
+  };
+  const loaded = read();
+  const changes = () =>
+    Object.fromEntries(
+      Object.entries(read()).filter(([key, now]) => JSON.stringify(now) !== JSON.stringify(loaded[key])),
+    );
+  const { version } = form.dataset;
+  const earlier = history.state?.silence ?? { changes: {}, version, attempts: {} };
+  const { matchers, ...groups } = earlier.changes;
+  for (const [name, value] of Object.values(groups).flat()) {
+    // A silence that has started meanwhile keeps its start, and a signed-in user keeps their name.
+    const field = form.elements[name];
+    if (!(name === "from" ? form.elements.starts : field).readOnly) field.value = value;
+  }
+  for (const name of ["from", "until"]) if (form.elements[name].value) one("#own").open = true;
+  if (groups.annotations) form.elements.annotations.closest("details").open = true;
+  const draft = {
+    changes,
+    isOutdated: earlier.version !== version,
+    // The matchers of the earlier visit, until their fields are back.
+    matchers,
+    // An attempt for each silence that the form has sent, by the fields that define it.
+    attempts: earlier.attempts,
+    keep() {
+      const all = { ...changes(), ...(draft.matchers && { matchers: draft.matchers }) };
+      try {
+        history.replaceState({ ...history.state, silence: { changes: all, version, attempts: draft.attempts } }, "");
+      } catch {
+        /* browsers limit how often this is done, and the next call has all changes */
+      }
+    },
+  };
+  return draft;
+}
+
+// Shows how many alerts the silence would have muted in the last 7 days.
+async function lookBack() {
+  const [place, path] = [one("#before"), one("#hits [data-past]")?.dataset.past];
+  if (!place || !path) return;
+  try {
+    const { problems } = await json("GET", path.slice(prefix.length));
+    const names = [...new Set(problems.map((it) => it.labels.alertname))];
+    const of = names.length === 1 ? `, all ${names[0]}` : names.length ? ` with ${names.length} different names` : "";
+    place.textContent = `In the last 7 days it would have silenced ${problems.length >= 1000 ? "over 1,000 alerts" : problems.length === 1 ? "1 alert" : `${problems.length} alerts`}${of}.`;
+    place.hidden = false;
+  } catch {
+    /* history is optional, so errors are ignored */
+  }
 }
 
 function dressSilenceForm(form) {
-  const { comment, creator, annotations, starts, ends, duration } = form.elements;
-  const times = one("#times");
-  const problem = one("#problem");
-  const send = one("#send");
-  const say = (text) => {
-    problem.textContent = text;
+  const { comment, creator, annotations } = form.elements;
+  const [must, hits, problem, send] = ["#must", "#hits", "#problem", "#send"].map((selector) => one(selector));
+  const say = (text, ...more) => {
+    problem.replaceChildren(text, ...more);
     problem.hidden = !text;
   };
+  const draft = openDraft(form);
+  // The matcher fields that the preview is about.
+  let previewed = matcherQuery(form);
 
-  // Times: the selected duration determines the end, unless the end was set explicitly.
-  const span = { from: new Date(times.dataset.starts), to: new Date(times.dataset.ends) };
-  let isNow = !form.dataset.id;
-  const chosen = () => form.elements.for.value;
-  const serverNow = () => new Date(Date.now() + skew);
-  function morning(from) {
-    const { day, clock } = fieldsOf(from);
-    const at = fromField(`${day}T09:00`);
-    return clock < "09:00" ? at : new Date(at.getTime() + 86400e3);
+  function summarize() {
+    const period = readPeriod(form);
+    showPeriod(form, period);
+    const isCurrent = previewed === matcherQuery(form) && !draft.matchers;
+    hits.setAttribute("aria-busy", String(!isCurrent));
+    const heading = one("#hit");
+    const verb = period.isLater ? "Starts later, and matches" : "Silences";
+    const title = heading?.textContent.replace(/^(Silences|Starts later, and matches)/, verb);
+    if (title !== heading?.textContent) heading.textContent = title;
+    const count = isCurrent && !period.isLater ? Number(one("[data-count]", hits).dataset.count) : 0;
+    const words = [
+      "Silence",
+      count && (count === 1 ? "1 alert" : `${count.toLocaleString("en")} alerts`),
+      period.isLater && `from ${sayTime(period.start)}`,
+      !period.problem && (form.elements.for.value === "morning" ? "until 09:00" : `for ${saySpan(period.length)}`),
+    ];
+    const label = form.dataset.id ? "Save changes" : words.filter(Boolean).join(" ");
+    if (send.textContent !== label) send.textContent = label;
   }
-  function settle() {
-    if (isNow) span.from = serverNow();
-    const word = chosen();
-    const length = word === "own" ? readSpan(duration.value) : readSpan(word);
-    if (word === "morning") span.to = morning(span.from);
-    else if (length !== null) span.to = new Date(span.from.getTime() + length);
-    show();
-  }
-  function show() {
-    starts.value = toField(span.from);
-    ends.value = toField(span.to);
-    const length = span.to.getTime() - span.from.getTime();
-    const days = (Date.parse(fieldsOf(span.to).day) - Date.parse(fieldsOf(serverNow()).day)) / 86400e3;
-    const word = days === 0 ? "today at " : days === 1 ? "tomorrow at " : "";
-    one("#end").textContent = word ? word + fieldsOf(span.to).clock : sayTime(span.to);
-    one("#lasts").textContent = isNow ? `in ${saySpan(length)}` : `after ${saySpan(length)}`;
-    name();
-  }
-  function name() {
-    const count = Number(one("[data-count]")?.dataset.count ?? 0);
-    const word = chosen();
-    const length = word === "morning" ? "until 09:00" : `for ${saySpan(span.to.getTime() - span.from.getTime())}`;
-    const what = count === 1 ? "1 alert" : `${count.toLocaleString("en")} alerts`;
-    send.textContent = form.dataset.id ? "Save changes" : count ? `Silence ${what} ${length}` : `Silence ${length}`;
-  }
-  form.addEventListener("change", (event) => {
-    if (event.target.name === "for") {
-      if (event.target.value === "own" && !duration.value)
-        duration.value = writeSpan(span.to.getTime() - span.from.getTime());
-      settle();
-      if (event.target.value === "own") duration.focus();
-    }
-    if (event.target === starts && starts.value) {
-      isNow = false;
-      span.from = fromField(starts.value);
-      if (chosen() !== "own") settle();
-      else show();
-    }
-    if (event.target === ends && ends.value) {
-      span.to = fromField(ends.value);
-      form.elements.for.value = "own";
-      duration.value = writeSpan(span.to.getTime() - span.from.getTime());
-      show();
-    }
-  });
-  duration.addEventListener("input", () => {
-    duration.setAttribute("aria-invalid", String(readSpan(duration.value) === null));
-    settle();
-  });
+  const changed = () => {
+    summarize();
+    draft.keep();
+  };
 
   // Matchers: the server parses them and returns the affected alerts.
-  let asked = 0;
-  async function read(submitter = null) {
-    asked += 1;
-    const turn = asked;
-    const data = new URLSearchParams(/** @type {any} */ (new FormData(form, submitter)));
-    for (const name of ["comment", "creator", "annotations", "for"]) data.delete(name);
-    const fresh = await page(`${prefix}/silences/preview?${data}`, "#hits");
-    if (turn !== asked) return;
-    // Keep the input that is being typed.
-    const typing = one("#must").contains(document.activeElement) && !submitter;
-    if (!typing) {
-      one("#must").replaceChildren(...one("#must", fresh).childNodes);
-      dress(one("#must"));
-      if (submitter) one("#must [data-complete]:last-of-type")?.focus();
-    }
-    one("#hits").replaceChildren(...one("#hits", fresh).childNodes);
-    showTimes(one("#hits"));
-    name();
-    lookBack(turn);
+  const loadPreview = (query) => page(`${prefix}/silences/preview?${query}`, "#hits");
+  function showPreview(fresh) {
+    previewed = matcherQuery(form);
+    hits.replaceChildren(...one("#hits", fresh).childNodes);
+    showTimes(hits);
+    if (problem.textContent.startsWith("No preview")) say("");
+    changed();
+    lookBack();
   }
-  // Shows how many alerts the silence would have muted in the last 7 days.
-  async function lookBack(turn) {
-    const { past } = one("[data-sets], [data-count]", one("#hits"))?.dataset ?? {};
-    if (!past) return;
+  const sayNoPreview = (error) => say(`No preview: ${error.message}.`);
+  async function updatePreview() {
+    const query = matcherQuery(form);
+    const fresh = await loadPreview(query);
+    if (query === matcherQuery(form) && !must.inert) showPreview(fresh);
+  }
+  // Replaces the matcher fields. Until then they take no input, which would be lost or apply to another matcher.
+  async function rebuild(query) {
+    must.inert = true;
+    const stopWaiting = showWaiting();
     try {
-      const { problems } = await json("GET", past.slice(prefix.length));
-      const place = one("#before");
-      if (turn !== asked || !place) return;
-      const names = [...new Set(problems.map((it) => it.labels.alertname))];
-      const of = names.length === 1 ? `, all ${names[0]}` : names.length ? ` with ${names.length} different names` : "";
-      place.textContent = `In the last 7 days it would have silenced ${problems.length >= 1000 ? "over 1,000 alerts" : problems.length === 1 ? "1 alert" : `${problems.length} alerts`}${of}.`;
-      place.hidden = false;
-    } catch {
-      /* history is optional, so errors are ignored */
+      const fresh = await loadPreview(query);
+      must.replaceChildren(...one("#must", fresh).childNodes);
+      dress(must);
+      draft.matchers = null;
+      showPreview(fresh);
+    } finally {
+      must.inert = false;
+      stopWaiting();
     }
   }
-  async function readSafely(submitter = null) {
-    try {
-      await read(submitter);
-      if (problem.textContent.startsWith("No preview")) say("");
-    } catch (error) {
-      say(`No preview: ${error.message}.`);
-    }
-  }
+  let rebuilding = Promise.resolve();
   let timer;
-  one("#must").addEventListener("input", () => {
+  must.addEventListener("input", () => {
+    draft.matchers = null;
     clearTimeout(timer);
-    timer = setTimeout(readSafely, 300);
-  });
-  one("#must").addEventListener("change", () => {
-    clearTimeout(timer);
-    timer = setTimeout(readSafely, 50);
+    timer = setTimeout(() => updatePreview().catch(sayNoPreview), 300);
   });
   form.addEventListener("submit", (event) => {
     event.preventDefault();
+    const { name, value } = event.submitter;
     // Enter in another field than a matcher leaves the focus there.
-    if (event.submitter?.name === "show" && !one("#must").contains(document.activeElement)) return;
+    if (must.inert || (name === "show" && !must.contains(document.activeElement))) return;
     clearTimeout(timer);
-    document.activeElement instanceof HTMLElement && document.activeElement.blur();
-    readSafely(event.submitter);
+    // After a tap on a label, the field's keyboard and suggestions would only cover the form.
+    const typesNext = ["show", "more"].includes(name) || event.submitter.matches(":focus-visible");
+    rebuilding = rebuild(`${matcherQuery(form)}&${new URLSearchParams({ [name]: value })}`);
+    rebuilding.then(() => typesNext && one("#must [data-complete]:last-of-type")?.focus(), sayNoPreview);
   });
 
-  function notes() {
-    const found = {};
-    for (const line of annotations.value.split("\n").filter((text) => text.trim())) {
-      const [key, value] = line.split(/=(.*)/s);
-      if (value === undefined) throw new Error(`Annotations: “${line}” has no value; use name=value`);
-      if (key.trim() in found) throw new Error(`Annotations: duplicate name ${key.trim()}`);
-      found[key.trim()] = value.trim();
-    }
-    return found;
-  }
-  // Only one warning is given, so that a stream of new alerts cannot block the form.
+  // Returns the matcher sets. Only one warning about new alerts is given, so that they cannot block the form.
   let hasWarned = false;
-  async function submit() {
-    say("");
-    send.disabled = true;
-    try {
-      if (chosen() === "own" && readSpan(duration.value) === null)
-        throw new Error("Invalid duration: use a value such as 90m or 1d 12h");
-      if (isNow) settle();
-      if (!(span.to > span.from)) throw new Error("The end must be after the start");
-      if (span.to < serverNow()) throw new Error("The end time is in the past");
-      if (span.to.getTime() - span.from.getTime() > MANY_MS && !(await ask("Silence for over a year?", "Silence")))
-        return;
-      const found = notes();
-      const shown = one("#hits [data-count]").dataset;
-      await read();
-      const preview = one("#hits [data-count]");
-      const { sets } = preview.dataset;
-      if (!sets) throw new Error("A matcher is invalid; see the error above");
-      if (sets === "[]") throw new Error("Add at least one matcher");
-      if (!hasWarned && sets === shown.sets && !wasSeen(preview, shown.seen)) {
-        hasWarned = true;
-        throw new Error(CHANGED);
-      }
-      remember("defaultCreator", creator.value.trim());
-      const all = JSON.parse(sets);
-      let id;
-      for (const [i, matchers] of all.entries()) {
-        const body = {
-          startsAt: span.from.toISOString(),
-          endsAt: span.to.toISOString(),
-          createdBy: creator.value.trim(),
-          comment: comment.value,
-          matchers,
-        };
-        if (Object.keys(found).length) Object.assign(body, { annotations: found });
-        if (form.dataset.id && i === 0) Object.assign(body, { id: form.dataset.id });
-        id = (await json("POST", "/api/v2/silences", body)).silenceID;
-      }
-      // The next page shows this.
-      remember("notice", all.length > 1 ? `${all.length} silences saved. This is the last one.` : "Silence saved.");
-      location.href = `${prefix}/silences/${encodeURIComponent(id)}`;
-    } catch (error) {
-      if (error.status === 404 && form.dataset.id) {
-        delete form.dataset.id;
-        say("This silence no longer exists. Your input is kept; submit again to create a new silence.");
-        name();
-      } else say(`${error.message}.`);
-    } finally {
-      send.disabled = false;
+  async function checkMatchers() {
+    const query = matcherQuery(form);
+    const shown = query === previewed ? one("[data-count]", hits).dataset.seen : null;
+    showPreview(await loadPreview(query));
+    const preview = one("[data-count]", hits);
+    const { sets } = preview.dataset;
+    if (!sets) throw new Error("A matcher is invalid; see the error above");
+    if (sets === "[]") throw new Error("Add at least one matcher");
+    if (!hasWarned && shown !== null && !wasSeen(preview, shown)) {
+      hasWarned = true;
+      throw new Error(CHANGED);
     }
+    return JSON.parse(sets);
   }
-  send.addEventListener("click", submit);
-  one("[data-calendar]").addEventListener("click", () =>
-    calendar(span.from, span.to, (from, to) => {
-      if (!starts.readOnly) {
-        isNow = false;
-        span.from = from;
-      }
-      span.to = to;
-      form.elements.for.value = "own";
-      duration.value = writeSpan(span.to.getTime() - span.from.getTime());
-      show();
-    }),
-  );
+  // Saves one silence per matcher set, and returns their IDs. A form that is sent again saves only what is missing.
+  let attempts = [];
+  async function saveAll(period, sets) {
+    const changes = draft.changes();
+    attempts = sets.map((set) => {
+      const fields = JSON.stringify([set, DRAFT_FIELDS.map(([name]) => changes[name])]);
+      draft.attempts[fields] ??= {};
+      return draft.attempts[fields];
+    });
+    for (const attempt of attempts) await savedBy(attempt);
+    if (attempts.every(({ id }) => id)) return attempts.map(({ id }) => id);
+    const { id, version } = form.dataset;
+    const stored = id ? await current({ ...JSON.parse(version), id }) : null;
+    // A field cannot hold every text exactly, so an unchanged one keeps the stored value.
+    const isKept = (name) => stored && !changes[name];
+    const body = {
+      startsAt: period.start.toJSON(),
+      endsAt: period.end.toJSON(),
+      createdBy: isKept("creator") ? stored.createdBy : creator.value.trim(),
+      comment: isKept("comment") ? stored.comment : comment.value,
+      annotations: isKept("annotations") ? stored.annotations : readAnnotations(annotations.value),
+    };
+    const all = isKept("matchers") && !location.search ? (stored.matcherSets ?? [stored.matchers]) : sets;
+    // The original is replaced last, so that no alert is unmuted in between.
+    for (const [index, attempt] of [...attempts.entries()].reverse())
+      if (!attempt.id)
+        await postAttempt(attempt, { ...body, matchers: all[index], id: index ? undefined : id }, draft.keep);
+    return attempts.map(({ id }) => id);
+  }
+  async function submit() {
+    // If the change of a matcher is under way and fails, nothing is saved without it.
+    if (must.inert) await rebuilding;
+    if (draft.matchers) await rebuild(draft.matchers);
+    const period = readPeriod(form);
+    summarize();
+    if (period.problem) throw new Error(period.problem);
+    readAnnotations(annotations.value);
+    const sets = await checkMatchers();
+    if (!creator.value.trim()) throw Object.assign(new Error("Enter your name"), { field: creator });
+    if (period.length > MANY_MS && !(await ask("Silence for over a year?", "Silence"))) return;
+    // In an edit, the field may have the name of the silence's author.
+    if (!form.dataset.id || draft.changes().creator) remember("defaultCreator", creator.value.trim());
+    const ids = await saveAll(period, sets);
+    // The next page shows this.
+    remember("notice", ids.length > 1 ? `${ids.length} silences saved. This is the first one.` : "Silence saved.");
+    showWaitingForPage();
+    location.href = prefix + silencePath(ids[0]);
+  }
+  function explain(error) {
+    // The page returns with the stored silence, and with the user's changes from the draft.
+    if (error.isOutdated) {
+      draft.attempts = {};
+      draft.keep();
+      return location.reload();
+    }
+    if (error.status === 404 && form.dataset.id) {
+      delete form.dataset.id;
+      summarize();
+      return say("This silence no longer exists. Your input is kept; submit again to create a new silence.");
+    }
+    const saved = attempts.filter(({ id }) => id).length;
+    const isPartial = saved > 0 && saved < attempts.length;
+    say(`${error.message}.${isPartial ? ` Only ${saved} of ${attempts.length} silences are saved.` : ""}`);
+    error.field?.focus();
+  }
+  send.addEventListener("click", async () => {
+    if (send.ariaBusy) return;
+    say("");
+    clearTimeout(timer);
+    const stopWaiting = showWaiting();
+    // The fields must stay as they are read.
+    const hold = (isBusy) => {
+      send.ariaBusy = isBusy ? "true" : null;
+      form.firstElementChild.inert = isBusy;
+      if (!isBusy) stopWaiting();
+    };
+    hold(true);
+    const error = await submit().catch((error) => error);
+    hold(false);
+    if (error) explain(error);
+  });
 
-  const minutes = Math.round(Math.abs(skew) / 60000);
-  if (minutes >= 2) {
-    const clock = one("#clock");
-    clock.textContent = `This computer's clock is ${writeSpan(minutes * 60000)} ${skew > 0 ? "behind" : "ahead of"} the server's; the server's time is used.`;
-    clock.hidden = false;
-  }
+  dressPeriod(form, changed);
+  form.addEventListener("input", changed);
+  setInterval(summarize, SUMMARY_INTERVAL_MS);
   if (!creator.value) creator.value = recall("defaultCreator", "");
-  if (form.dataset.id) {
-    duration.value = writeSpan(span.to.getTime() - span.from.getTime());
-    show();
-  } else settle();
-  lookBack(asked);
+  changed();
+  const sent = Object.values(draft.attempts).find(({ id }) => id);
+  if (sent) {
+    const link = make("a", { href: prefix + silencePath(sent.id), textContent: "See the silence" });
+    say("This form has already been saved. ", link);
+  } else if (draft.isOutdated && form.dataset.id) {
+    const link = make("a", { href: prefix + silencePath(form.dataset.id), textContent: "See the silence" });
+    say("The silence has changed. The form now has its new state, with your changes. Check it, and try again. ", link);
+  } else if (draft.isOutdated)
+    say("Somebody has expired or replaced this silence, or it has run out. Nothing was saved.");
+  if (draft.matchers) {
+    rebuilding = rebuild(draft.matchers);
+    rebuilding.catch(sayNoPreview);
+  } else lookBack();
 }
