@@ -13,6 +13,7 @@ pub(crate) mod complete;
 mod conditions;
 mod context;
 mod cover;
+pub(crate) mod error_page;
 mod filter;
 mod firing;
 mod form;
@@ -34,9 +35,12 @@ mod row_silence;
 mod schedules;
 mod seen;
 mod settings;
+mod silence_fields;
+mod silence_version;
 pub(crate) mod silences;
 pub(crate) mod status;
 mod subjects;
+mod submission;
 #[cfg(test)]
 mod tests;
 mod timeline;
@@ -50,7 +54,8 @@ use core::fmt;
 pub(crate) use self::acknowledge::{Outcome, PATH as ACKNOWLEDGE_PATH, parse_matcher_sets};
 pub(crate) use self::conditions::write_set;
 use self::context::Context;
-pub(crate) use self::schedules::{PATH as ON_CALL_PATH, changed_schedule_link};
+pub(crate) use self::context::RefusedForm;
+pub(crate) use self::schedules::{OverrideOutcome, PATH as ON_CALL_PATH};
 pub use self::{
     alerts::Choice as AlertsChoice, context::About, form::Prefill, history::Choice as PastChoice,
     rendered::Rendered, silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
@@ -138,6 +143,8 @@ pub(crate) struct HttpInputs<'a> {
     pub(crate) actor: Option<&'a Actor>,
     /// The time and the status code of the last refused post.
     pub(crate) refused_post: Option<(Timestamp, u16)>,
+    /// The form that the page shows again.
+    pub(crate) refused_form: Option<&'a RefusedForm>,
 }
 
 impl fmt::Debug for RenderInputs<'_> {
@@ -158,6 +165,8 @@ pub fn asset(name: &str) -> Option<Asset> {
                 include_str!("ui/script/base.js"),
                 include_str!("ui/script/fields.js"),
                 include_str!("ui/script/calendar.js"),
+                include_str!("ui/script/changes.js"),
+                include_str!("ui/script/period.js"),
                 include_str!("ui/script/silence.js"),
                 include_str!("ui/script/actions.js"),
                 include_str!("ui/script/fresh.js"),
@@ -266,7 +275,7 @@ impl Page {
     /// Renders the page for a request.
     pub(crate) fn render_for(
         &self,
-        HttpInputs { actor, refused_post }: HttpInputs<'_>,
+        HttpInputs { actor, refused_post, refused_form }: HttpInputs<'_>,
         about: About<'_>,
         view: &View,
         now: Timestamp,
@@ -283,6 +292,7 @@ impl Page {
             forecast: foresee,
             actor,
             refused_post,
+            refused_form,
         };
         match self {
             Self::Alerts(AlertsChoice { on_call: Some(choice), .. }) => schedules::page(cx, choice),
