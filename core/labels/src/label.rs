@@ -19,7 +19,7 @@ pub use self::{
     lookalike::lookalike,
     matcher::{Matcher, Matchers, Op},
     regex::Regex,
-    set::{Labels, LabelsBuilder},
+    set::{Labels, LabelsBuilder, PairsIter},
     severity::Severity,
     shared::deserialize_shared_str,
     split::split_labels,

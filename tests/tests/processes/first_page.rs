@@ -81,11 +81,11 @@ fn rfc3339(seconds: i64) -> String {
     text
 }
 
-/// Returns an alert with 8 labels and 2 annotations.
-fn alert(n: usize, groups: usize) -> Value {
+/// Returns an alert with 8 labels and 2 annotations, and with `extra` further labels.
+fn alert(n: usize, groups: usize, extra: usize) -> Value {
     let severity = ["critical", "warning", "warning", "info"][n % 4];
     let starts_at = rfc3339(-((n % 240) as i64) * 60);
-    json!({
+    let mut alert = json!({
         "startsAt": starts_at,
         "endsAt": rfc3339(7200),
         "generatorURL": "http://prometheus.example:9090/graph?g0.expr=latency&g0.tab=1",
@@ -103,7 +103,12 @@ fn alert(n: usize, groups: usize) -> Value {
             "summary": format!("Requests to host {n} are slow for ten minutes"),
             "description": "The 99th percentile is above the objective of 300 milliseconds",
         },
-    })
+    });
+    for label in 0..extra {
+        let value = format!("value-{}", n % (1 + label % 5));
+        alert["labels"][format!("label_{label:03}")] = value.into();
+    }
+    alert
 }
 
 fn post(to: SocketAddr, path: &str, body: &Value) {
@@ -113,10 +118,11 @@ fn post(to: SocketAddr, path: &str, body: &Value) {
 }
 
 /// Fills a server with alerts, some of them silenced or inhibited.
-fn fill(to: SocketAddr, count: usize) {
+fn fill(to: SocketAddr, count: usize, extra_labels: usize) {
     let groups = (count / 20).max(5);
     for from in (0..count).step_by(1000) {
-        let batch = (from..count.min(from + 1000)).map(|n| alert(n, groups)).collect();
+        let batch =
+            (from..count.min(from + 1000)).map(|n| alert(n, groups, extra_labels)).collect();
         post(to, "/api/v2/alerts", &Value::Array(batch));
     }
     for n in 0..50 {
@@ -204,7 +210,7 @@ fn measure(count: usize, sizes: &mut String, kinds: &mut String) -> Vec<String> 
             .path("--storage.path", name.as_ref())
             .start();
         let to = program.address();
-        fill(to, count);
+        fill(to, count, 0);
         let page = fetch(to, "/", false).text();
         let files = loaded(&page);
         assert!(files.len() == 3, "the files of the page are found: {files:?}");
@@ -259,6 +265,16 @@ fn measurement_of_first_page() {
 #[test]
 #[ignore = "measures for half a minute; use release builds"]
 fn measurement_of_cpu_time_in_a_storm() {
+    compare_cpu_time(0);
+}
+
+#[test]
+#[ignore = "measures for a minute; use release builds"]
+fn measurement_of_cpu_time_in_a_storm_with_wide_label_sets() {
+    compare_cpu_time(100);
+}
+
+fn compare_cpu_time(extra_labels: usize) {
     const ROUNDS: u32 = 4;
     let baseline = env::var_os("CAMPANA_BASELINE_BIN").map(|bin| Path::new(&bin).join("campana"));
     let data = tempfile::tempdir().expect("a data directory");
@@ -268,7 +284,7 @@ fn measurement_of_cpu_time_in_a_storm() {
         let Some(binary) = binary else { continue };
         let launcher = Launcher::new(&binary, &data).config(CONFIG);
         let program = launcher.path("--storage.path", name.as_ref()).start();
-        fill(program.address(), STORM);
+        fill(program.address(), STORM, extra_labels);
         // The first round includes the work that follows the posts.
         time(&program, "/");
         programs.push(program);

@@ -265,6 +265,25 @@ impl PairsIter<'_> {
         self.rest = rest.unwrap_or(self.rest);
         rest.is_some()
     }
+
+    /// Skips `count` pairs. For many pairs, this is several times faster than reading them.
+    #[inline]
+    pub fn advance(&mut self, count: usize) {
+        let mut ends = count.saturating_mul(2);
+        while let Some((block, rest)) = self.rest.split_first_chunk::<64>() {
+            // Without an overflow check, the compiler vectorizes this.
+            let found =
+                block.iter().fold(0_u8, |sum, &byte| sum.wrapping_add((byte == END).into()));
+            if usize::from(found) >= ends {
+                break;
+            }
+            (ends, self.rest) = (ends - usize::from(found), rest);
+        }
+        for _ in 0..ends {
+            let Some(end) = find_end(self.rest) else { return };
+            self.rest = &self.rest[end + 1..];
+        }
+    }
 }
 
 impl<'a> Iterator for PairsIter<'a> {
@@ -406,6 +425,16 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn advancing_skips_whole_pairs() {
+        let labels = Labels::from_pairs((0..90).map(|n| (n.to_string(), "é".repeat(n * 7 % 50))));
+        for count in 0..100 {
+            let mut pairs = labels.iter_bytes();
+            pairs.advance(count);
+            assert!(pairs.eq(labels.iter_bytes().skip(count)), "{count}");
+        }
+    }
 
     #[test]
     fn fingerprints_equal_alertmanagers() {
