@@ -70,6 +70,18 @@ pub(crate) enum Check {
 /// The result of a check, with its error if it has failed.
 pub(crate) type Checked = (IntegrationKey, Check, Option<Arc<str>>);
 
+/// How long a failed receiver test is reported, unless a test passes or a notification is
+/// delivered.
+const FAILED_TEST_SHOWN: Duration = Duration::from_secs(86_400);
+
+/// A receiver test that an integration has failed. It is not stored, and it does not change the
+/// [`State`], on which fallbacks depend.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct FailedTest {
+    pub(crate) at: Timestamp,
+    pub(crate) error: String,
+}
+
 /// The health of one integration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Health {
@@ -99,6 +111,7 @@ pub struct Health {
     confirmed_at: Option<Timestamp>,
     /// The last time that the service accepted a notification.
     accepted_at: Option<Timestamp>,
+    failed_test: Option<Arc<FailedTest>>,
 }
 
 impl Default for Health {
@@ -117,6 +130,7 @@ impl Default for Health {
             failed_checks: [false; 2],
             confirmed_at: None,
             accepted_at: None,
+            failed_test: None,
         }
     }
 }
@@ -131,6 +145,13 @@ impl Health {
     /// Returns the end of the pause that the service has asked for, if it is in the future.
     pub fn paused(&self, now: Timestamp) -> Option<Timestamp> {
         self.paused_until.filter(|until| *until > now)
+    }
+
+    /// Returns the last receiver test if it has failed, and nothing has been delivered since.
+    pub(crate) fn failed_test(&self, now: Timestamp) -> Option<&FailedTest> {
+        self.failed_test.as_deref().filter(|test| {
+            self.accepted_at <= Some(test.at) && now.since(test.at) < FAILED_TEST_SHOWN
+        })
     }
 
     #[inline]
@@ -312,6 +333,21 @@ impl HealthTracker {
         let Some(health) = health.filter(|it| it.accepted_at >= Some(sent_at)) else { return };
         health.delivered_at = health.confirmed_at;
         health.hours.iter_mut().filter(|it| **it > 0).take(1).for_each(|it| *it -= 1);
+    }
+
+    /// Records the result of a receiver test at one integration, such as `slack[0]`.
+    pub(crate) fn tested(
+        &mut self,
+        (receiver, integration): (&str, &str),
+        now: Timestamp,
+        error: Option<&str>,
+    ) {
+        let found = Arc::make_mut(&mut self.table).iter_mut().find(|(slot, _)| {
+            *slot.receiver == *receiver && slot.integration.to_string() == integration
+        });
+        let Some((_, health)) = found else { return };
+        health.failed_test =
+            error.map(|error| Arc::new(FailedTest { at: now, error: error.into() }));
     }
 
     /// Records the result of a check.

@@ -174,6 +174,13 @@ pub struct IntegrationTestResult {
     pub resolved: Option<TestNotificationResult>,
 }
 
+impl IntegrationTestResult {
+    /// Returns why the integration has failed the test, if it has.
+    pub(crate) fn error(&self) -> Option<&str> {
+        self.firing.error.as_deref().or_else(|| self.resolved.as_ref()?.error.as_deref())
+    }
+}
+
 /// The result of one test notification.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TestNotificationResult {

@@ -27,11 +27,11 @@ pub use self::{
 use crate::{
     alert::Entry,
     cluster,
-    config::Config,
+    config::{Config, Receiver},
     cow::Snapshot,
-    decision_log::DecisionLog,
+    decision_log::{DecisionLog, IntegrationId},
     group::Group,
-    health,
+    health::{self, Health, IntegrationKey},
     id::{AlertId, RouteId},
     inhibit,
     metrics::Metrics,
@@ -88,6 +88,19 @@ impl View {
         let mut routes = Vec::new();
         self.config.tree.matches(&entry.alert.labels, &mut routes);
         Cow::Owned(Arc::from(routes))
+    }
+
+    /// Returns the health of each integration of a receiver.
+    pub(crate) fn health_of(
+        &self,
+        receiver: &Receiver,
+    ) -> impl Iterator<Item = (IntegrationKey, Health)> {
+        receiver.integrations.iter().map(|own| {
+            let integration = IntegrationId { name: own.name, index: own.index };
+            let key = IntegrationKey { receiver: receiver.name.clone(), integration };
+            let health = self.health.get(&key).cloned().unwrap_or_default();
+            (key, health)
+        })
     }
 
     /// Converts a monotonic instant to wall-clock time, assuming that the wall clock does not jump.

@@ -3,7 +3,6 @@
 use alloc::{string::String, vec::Vec};
 
 use crate::{
-    decision_log::IntegrationId,
     health::{Health, IntegrationKey, State},
     metrics::{Kind, Page},
     time::{Stamp, Timestamp, rfc3339::write_millis},
@@ -18,15 +17,8 @@ pub(crate) const HEALTH_SERIES_MAX: usize = 1000;
 /// Lists the integrations of all receivers in use, in configuration order.
 pub(super) fn health(view: &View, now: Timestamp) -> String {
     let used = view.config.receivers.iter().filter(|receiver| receiver.used);
-    let integrations = used.flat_map(|receiver| {
-        receiver.integrations.iter().map(|it| {
-            let integration = IntegrationId { name: it.name, index: it.index };
-            IntegrationKey { receiver: receiver.name.clone(), integration }
-        })
-    });
     let mut json = Json::new(Escape::Separators);
-    json.list(integrations, |json, slot| {
-        let health = view.health.get(&slot).cloned().unwrap_or_default();
+    json.list(used.flat_map(|receiver| view.health_of(receiver)), |json, (slot, health)| {
         json.object(|json| write(json, &slot, &health, now));
     });
     json.text
@@ -45,6 +37,10 @@ fn write(json: &mut Json, slot: &IntegrationKey, health: &Health, now: Timestamp
     if let State::Fails { since, error } = &health.state {
         time(json, "failingSince", Some(*since));
         json.text("error", error);
+    }
+    if let Some(test) = health.failed_test(now) {
+        time(json, "testFailedAt", Some(test.at));
+        json.text("testError", &test.error);
     }
     json.number("waiting", health.waiting);
     time(json, "waitingSince", health.oldest);

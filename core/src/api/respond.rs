@@ -135,7 +135,8 @@ impl Query {
         let error_fields: &[&str] = match self.kind {
             _ if !is_reader(actor) => &[],
             QueryKind::Explain(_) => &["error", "detail"],
-            QueryKind::Health | QueryKind::History(_) | QueryKind::Forecast(_) => &["error"],
+            QueryKind::Health => &["error", "testError"],
+            QueryKind::History(_) | QueryKind::Forecast(_) => &["error"],
             _ => &[],
         };
         for field in error_fields {

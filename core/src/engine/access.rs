@@ -250,14 +250,9 @@ impl Auditor {
     /// rate limit applies.
     pub(super) fn on_tested(&mut self, call: CallId, results: &[IntegrationTestResult]) {
         let Some(record) = self.deferred.remove(&call) else { return };
-        let error = results.iter().find_map(|result| {
-            let error = result
-                .firing
-                .error
-                .as_ref()
-                .or_else(|| result.resolved.as_ref()?.error.as_ref())?;
-            Some(format!("{}: {error}", result.integration))
-        });
+        let error = results
+            .iter()
+            .find_map(|result| Some(format!("{}: {}", result.integration, result.error()?)));
         self.records.push(match error {
             Some(error) => record.ended(Outcome::Failed, &error),
             None if results.is_empty() => record.ended(Outcome::Failed, "it has no integrations"),

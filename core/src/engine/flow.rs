@@ -689,7 +689,8 @@ impl Engine {
             Report::ReplyIgnored(reply) => self.report(now, &Observation::ReplyIgnored(&reply)),
             Report::GossipLease(lease) => self.replication.broadcast_lease(now.instant, &lease),
             Report::Reconnect => self.with_cluster(now, Cluster::reconnect),
-            Report::Tested(id, results) => {
+            Report::Tested(id, receiver, results) => {
+                self.observers.on_tested(now, &receiver, &results);
                 self.auditor.on_tested(id, &results);
                 self.report_audit(now);
                 self.effects.push(Output::Response(id, Ok(Response::ReceiverTested(results))))

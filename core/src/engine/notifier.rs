@@ -343,8 +343,8 @@ impl Notifier {
     /// Reports the results of those among some receiver tests that have ended.
     fn report_tests(&mut self, calls: impl IntoIterator<Item = CallId>) {
         for call in calls {
-            if let Some(results) = self.tests.take(call) {
-                self.reports.push_back(Report::Tested(call, results));
+            if let Some((receiver, results)) = self.tests.take(call) {
+                self.reports.push_back(Report::Tested(call, receiver, results));
             }
         }
     }

@@ -45,7 +45,7 @@ use crate::{
         attempt::{AttemptWarnings, FallbackReport},
     },
     persist::Saved,
-    request::WhatIfRequest,
+    request::{IntegrationTestResult, WhatIfRequest},
     rng::{Rng, Seed, Stream},
     silence::Silence,
     time::{Deadline, Now, earliest_of},
@@ -133,6 +133,13 @@ impl Observers {
 
     pub(super) const fn health(&self) -> &HealthTracker {
         &self.health
+    }
+
+    /// Records the results of a receiver test in the health of its integrations.
+    pub(super) fn on_tested(&mut self, now: Now, receiver: &str, all: &[IntegrationTestResult]) {
+        for result in all {
+            self.health.tested((receiver, &result.integration), now.wall, result.error());
+        }
     }
 
     /// Loads the health of receivers from the last run.

@@ -15,6 +15,9 @@ use crate::{
     time::Timestamp,
 };
 
+/// The link to the section within the status page.
+pub(super) const ANCHOR: &str = "#heartbeats";
+
 /// Maximum heartbeats that the status page lists, the missing ones first. The API lists all.
 const PAGE_HEARTBEATS_MAX: usize = 200;
 

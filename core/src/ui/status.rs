@@ -10,7 +10,6 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::time::Duration;
 
 use campana_labels::echo::abbreviate;
 use maud::{Markup, html};
@@ -33,15 +32,17 @@ use crate::{
         split_labels,
     },
     template::subject_of,
+    time::Timestamp,
     view::{ClusterView, Scratch},
 };
 
 /// Maximum routes in the diagram of the routing tree; more would be unreadable.
 pub(crate) const DIAGRAM_ROUTES_MAX: usize = 500;
 
-/// The anchors and the names of the sections that every status page has.
-const SECTIONS: [(&str, &str); 5] = [
+/// The anchors and the names of the sections. Without heartbeats, theirs is missing.
+const SECTIONS: [(&str, &str); 6] = [
     ("#receivers", "Receivers"),
+    (heartbeats::ANCHOR, "Heartbeats"),
     ("#members", "Cluster"),
     ("#routing", "Routing"),
     ("#storage", "Storage"),
@@ -50,12 +51,17 @@ const SECTIONS: [(&str, &str); 5] = [
 
 /// Renders the page. `test_labels` is the label set to test, as typed.
 pub(super) fn page(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
-    let warnings = warnings::find(cx, Duration::ZERO);
+    let warnings = warnings::find_all(cx);
     let title = match &warnings[..] {
         [] => "Healthy".to_string(),
         [one] => one.summary.clone(),
         all => format!("{} issues need attention", all.len()),
     };
+    let has_heartbeats = !cx.view.heartbeats().is_empty();
+    let mut tables = [receivers::section(cx), heartbeats::section(cx)];
+    if warnings.iter().any(|warning| warning.anchor == heartbeats::ANCHOR) {
+        tables.reverse();
+    }
     let main = html! {
         div.lead {
             h1 { (title) }
@@ -71,10 +77,11 @@ pub(super) fn page(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
             }
         }
         nav.tabs aria-label="Sections" {
-            @for (anchor, name) in SECTIONS { a href=(anchor) { (name) } }
+            @for (anchor, name) in SECTIONS {
+                @if has_heartbeats || anchor != heartbeats::ANCHOR { a href=(anchor) { (name) } }
+            }
         }
-        (receivers::section(cx))
-        (heartbeats::section(cx))
+        @for table in tables { (table) }
         (members(cx))
         (routing(cx, test_labels))
         div.halves { (server(cx)) (storage(cx)) }
@@ -126,8 +133,8 @@ fn members(cx: Context<'_>) -> Markup {
                             td.mono.wideonly { (peer.address.to_string()) }
                             td {
                                 (delay(position))
-                                @if let Some(text) = wrong_clock(cx, &peer.name) {
-                                    " " span.to.bad { (icon("bad")) (text) }
+                                @if let Some(text) = warnings::wrong_clock(cx, &peer.name) {
+                                    " " span.to.bad { (icon("bad")) "clock is " (text) }
                                 }
                             }
                         }
@@ -152,14 +159,6 @@ fn members(cx: Context<'_>) -> Markup {
             } }
         }
     }
-}
-
-/// Describes the clock of a peer if it differs too much from this host's.
-fn wrong_clock(cx: Context<'_>, peer: &str) -> Option<String> {
-    let offset = cx.view.metrics.gossip.clock_offsets().get(peer).filter(|own| own.is_wrong())?;
-    let distance = long(Duration::from_secs((offset.seconds.abs() + 0.5) as u64));
-    let direction = if offset.seconds > 0.0 { "ahead of" } else { "behind" };
-    Some(format!("clock is {distance} {direction} this instance's"))
 }
 
 /// Describes the cluster's synchronization state.
@@ -255,6 +254,9 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     html! {
         p.outcome {
             "Routed to " b { (and(&names)) } ". "
+            @for name in names.iter().filter(|name| notifies_nobody(cx, name, cx.now)) {
+                b.crit { bdi { (short(name, 60)) } " notifies nobody" } ": it has no integrations. "
+            }
             @if is_free { "Nothing would mute it now." }
             @for (receiver, by) in &muted { (receiver) " is muted now " (muting_intervals(by)) ". " }
             @for id in silences.iter().take(3) {
@@ -274,13 +276,24 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     }
 }
 
+/// Returns whether neither a receiver nor one that it selects at a time has an integration.
+fn notifies_nobody(cx: Context<'_>, receiver: &str, at: Timestamp) -> bool {
+    let selected = cx.view.roster().selected(receiver, at).map(|name| &**name);
+    let mut senders = selected.chain([receiver]).filter_map(|name| cx.view.config.receiver(name));
+    senders.all(|sender| sender.integrations.is_empty())
+}
+
 /// Shows whom the receivers of a label set page now, and the steps that follow.
 fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     let sources =
         BTreeSet::from_iter(routes.iter().map(|it| &cx.view.config.tree.route(*it).receiver));
     let named = |receiver: &Arc<str>, at| {
         let who = people::paged_by(cx, receiver, at);
-        html! { b { bdi { (who) } } @if who != **receiver { " through " bdi { (short(receiver, 60)) } } }
+        html! {
+            b { bdi { (who) } }
+            @if who != **receiver { " through " bdi { (short(receiver, 60)) } }
+            @if notifies_nobody(cx, receiver, at) { span.crit { ", which notifies nobody" } }
+        }
     };
     html! { @for source in sources {
         @let steps = Vec::from_iter(on_call::configured_steps(cx, source, labels));

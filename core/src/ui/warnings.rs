@@ -1,8 +1,8 @@
-//! Warnings about campana's own health: failing receivers, unreachable cluster members, disk write
-//! errors, refused posts and failed reloads.
+//! Warnings about campana's own health: failing receivers and tests, missing heartbeats,
+//! unreachable cluster members, wrong clocks, disk write errors, refused posts and failed reloads.
 
 use alloc::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     format,
     string::{String, ToString as _},
     sync::Arc,
@@ -14,7 +14,8 @@ use maud::{Markup, html};
 
 use super::{
     context::Context,
-    formatting::{long, plural},
+    formatting::{and, long, plural, short},
+    heartbeats,
     layout::icon,
 };
 use crate::{health::State, time::Timestamp};
@@ -25,13 +26,16 @@ const GRACE_PERIOD: Duration = Duration::from_secs(120);
 /// How long a refused post is shown. Prometheus resends firing alerts every minute.
 const REFUSED_POST_SHOWN: Duration = Duration::from_secs(300);
 
+/// The maximum number of heartbeats or members that one warning names.
+const NAMES_MAX: usize = 5;
+
 /// A health warning, with a link to its section of the status page.
 pub(super) struct Warning {
     /// The summary, shown in bold.
     pub(super) summary: String,
     /// The details.
     pub(super) details: String,
-    anchor: &'static str,
+    pub(super) anchor: &'static str,
 }
 
 impl Warning {
@@ -69,8 +73,52 @@ pub(super) fn failing(cx: Context<'_>) -> Vec<Failing> {
     all
 }
 
-/// Returns all health warnings. A receiver counts once it has been failing for `grace_period`.
-pub(super) fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
+/// Returns the warnings of the status page. The alert list has no use for some of them: a missing
+/// heartbeat is an alert there, and whoever runs a test gets its result.
+pub(super) fn find_all(cx: Context<'_>) -> Vec<Warning> {
+    let mut all = find(cx, Duration::ZERO);
+    let mut named = BTreeSet::from_iter(failing(cx).into_iter().map(|failing| failing.receiver));
+    for (slot, health) in cx.view.health.iter() {
+        if let Some(test) = health.failed_test(cx.now)
+            && named.insert(slot.receiver.clone())
+        {
+            all.push(Warning {
+                summary: format!("Receiver {} failed a test", slot.receiver),
+                details: format!("The test was {} ago", long(cx.now.since(test.at))),
+                anchor: "#receivers",
+            });
+        }
+    }
+    let missing = cx.view.heartbeats().iter().filter(|status| status.firing_alerts() > 0);
+    let names = BTreeSet::from_iter(missing.map(|status| &*status.heartbeat.name));
+    let names = Vec::from_iter(names.into_iter().map(String::from));
+    all.extend(naming("Heartbeat", &names, "missing", heartbeats::ANCHOR));
+    all
+}
+
+/// Describes the clock of a peer if it differs too much from this host's.
+pub(super) fn wrong_clock(cx: Context<'_>, peer: &str) -> Option<String> {
+    let offset = cx.view.metrics.gossip.clock_offsets().get(peer).filter(|own| own.is_wrong())?;
+    let distance = long(Duration::from_secs((offset.seconds.abs() + 0.5) as u64));
+    let direction = if offset.seconds > 0.0 { "ahead of" } else { "behind" };
+    Some(format!("{distance} {direction} this instance's"))
+}
+
+/// Returns a warning such as `Heartbeats a and b are missing`, if there are names.
+fn naming(noun: &str, names: &[String], state: &str, anchor: &'static str) -> Option<Warning> {
+    let mut shown = Vec::from_iter(names.iter().take(NAMES_MAX).map(|name| short(name, 60)));
+    shown.extend((names.len() > NAMES_MAX).then(|| plural(names.len() - NAMES_MAX, "other")));
+    let summary = match &shown[..] {
+        [] => return None,
+        [one] => format!("{noun} {one} is {state}"),
+        several => format!("{noun}s {} are {state}", and(several)),
+    };
+    Some(Warning { summary, details: String::new(), anchor })
+}
+
+/// Returns the warnings that concern every user. A receiver counts once it has been failing for
+/// `grace_period`.
+fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
     let mut all = Vec::new();
     if let Some((at, code)) = cx.refused_post.filter(|it| cx.now.since(it.0) < REFUSED_POST_SHOWN) {
         let fix = match code {
@@ -139,16 +187,16 @@ pub(super) fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
             anchor: "#configuration",
         });
     }
-    if let Some(cluster) = cx.view.cluster.as_ref().filter(|cluster| cluster.failed_peers > 0) {
-        all.push(Warning {
-            summary: format!(
-                "{} {} unreachable",
-                plural(cluster.failed_peers, "cluster member"),
-                if cluster.failed_peers == 1 { "is" } else { "are" }
-            ),
-            details: String::new(),
+    let missing = cx.view.trail.outlook.missing_peers.iter();
+    let names = missing
+        .map(|peer| peer.name.as_deref().map_or_else(|| peer.address.to_string(), String::from));
+    all.extend(naming("Cluster member", &Vec::from_iter(names), "unreachable", "#members"));
+    for peer in cx.view.metrics.gossip.clock_offsets().keys() {
+        all.extend(wrong_clock(cx, peer).map(|offset| Warning {
+            summary: format!("The clock of member {} is {offset}", short(peer, 60)),
+            details: "Check the time synchronization of both hosts".to_string(),
             anchor: "#members",
-        });
+        }));
     }
     all
 }

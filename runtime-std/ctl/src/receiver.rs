@@ -59,6 +59,10 @@ struct Health {
     failing_since: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    test_failed_at: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    test_error: Option<String>,
     waiting: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     waiting_since: Option<String>,
@@ -89,17 +93,21 @@ struct NotificationTestReport {
     error: Option<String>,
 }
 
-/// Shows the health of the receivers.
+/// Shows the health of the receivers, each with the channel that its `on_call` key selects.
 pub(crate) fn show(session: &Session) -> Result<(), Failure> {
-    let path = "/receivers/health";
-    let mut all: Vec<Health> = connect(session)?.get(path)?.json("GET /receivers/health")?;
-    let wanted = session.values();
-    if let Some(name) = wanted.iter().find(|name| !all.iter().any(|it| it.receiver == **name)) {
-        let known: Vec<&str> = all.iter().map(|it| &*it.receiver).collect();
-        return Err(format!(
-            "no route uses the receiver {name:?}; receivers in use: {}",
-            known.join(", ")
-        ));
+    let client = connect(session)?;
+    let mut all: Vec<Health> = client.get("/receivers/health")?.json("GET /receivers/health")?;
+    let mut wanted = Vec::new();
+    for name in session.values() {
+        let senders = [vec![name.clone()], schedule::selected(&client, name)?].concat();
+        if !all.iter().any(|health| senders.contains(&health.receiver)) {
+            let known: Vec<&str> = all.iter().map(|it| &*it.receiver).collect();
+            return Err(format!(
+                "no route uses the receiver {name:?}; receivers in use: {}",
+                known.join(", ")
+            ));
+        }
+        wanted.extend(senders);
     }
     all.retain(|it| wanted.is_empty() || wanted.contains(&it.receiver));
     if session.output_format() == OutputFormat::Json {
@@ -120,6 +128,10 @@ impl Health {
         if let Some(span) = elapsed(&self.failing_since) {
             let error = self.error.as_deref().unwrap_or_default().trim_end();
             more.push(format!("for {span}: {error}"));
+        }
+        if let Some(span) = elapsed(&self.test_failed_at) {
+            let error = self.test_error.as_deref().unwrap_or_default().trim_end();
+            more.push(format!("a test FAILED {span} ago: {error}"));
         }
         if let Some(until) = &self.paused_until {
             more.push(format!("rate limited until {until}"));

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 campana_tests::on_both! {
     receivers_are_tested,
     every_receiver_is_reported_however_many_are_down,
+    the_health_of_a_receiver_includes_the_person_on_call,
 }
 
 #[test]
@@ -102,6 +103,36 @@ fn receivers_are_tested(executable: &Path) {
     assert_eq!(all["team"][0]["firing"]["delivered"], true, "{out}");
     let Output { code, err, .. } = test(&["tema"]);
     assert!(code == 1 && err.contains("available receivers: 'team', 'nobody'"), "{err}");
+}
+
+fn the_health_of_a_receiver_includes_the_person_on_call(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let (good, phone) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
+    let webhook = |name: &str, url| json!({"name": name, "webhook_configs": [{"url": url}]});
+    let main = json!({"route": {"receiver": "duty"}, "receivers": [webhook("duty", good.url())]});
+    let rotation = json!({"from": "2024-01-01T09:00", "every": "1w", "people": ["ann"]});
+    let extensions = json!({
+        "people": [{"name": "ann", "via": {"push": "phone"}}],
+        "schedules": [{"name": "db", "location": "UTC", "fallback": "all", "rotations": [rotation]}],
+        "receivers": [
+            webhook("phone", phone.url()),
+            webhook("all", good.url()),
+            {"name": "duty", "on_call": {"schedule": "db", "via": "push"}},
+        ],
+    });
+    fs::write(directory.path().join("more.yml"), extensions.to_string()).expect("it is writable");
+    let launcher = Launcher::new(executable, &directory).config(&main.to_string());
+    let program = launcher.flags(["--config.extensions-file=more.yml"]).start();
+    let client = Ctl::new(&directory).server(&program.url()).flag("--no-version-check");
+    for (status, fails) in [(403, true), (200, false)] {
+        phone.behave(Behaviour::Responds(status));
+        assert_eq!(client.run(&["receiver", "test", "duty"]).code, i32::from(fails));
+        let Output { out, .. } = client.run(&["receiver", "show", "duty"]);
+        let line = out.lines().find(|line| line.starts_with("phone")).expect("ann's channel");
+        assert_eq!(line.contains("a test FAILED"), fails, "{out}");
+        let page = program.request("GET", "/status", b"").expect("a response").text();
+        assert_eq!(page.contains("<h1>Receiver phone failed a test</h1>"), fails, "{page}");
+    }
 }
 
 fn every_receiver_is_reported_however_many_are_down(executable: &Path) {

@@ -1,13 +1,13 @@
 //! The receivers on the status page: their health on this member, and the button that tests one.
 
 use alloc::{collections::BTreeSet, vec::Vec};
+use core::iter::once;
 
 use maud::{Markup, html};
 
 use crate::{
     access::Permission,
     config::Receiver,
-    decision_log::IntegrationId,
     health::{Health, IntegrationKey, State},
     ui::{
         alerts,
@@ -16,41 +16,56 @@ use crate::{
         layout::icon,
         people,
     },
+    wire::json::Json,
 };
 
 /// A row of the table.
 struct Row<'a> {
     receiver: &'a Receiver,
-    /// The receiver whose health is shown: the same, or the channel that it selects if it has no
-    /// integrations of its own.
-    sender: &'a Receiver,
-    health: Vec<Health>,
+    /// The receivers that its `on_call` key selects now. The last one is the person's channel.
+    selected: Vec<&'a Receiver>,
+    /// The integrations of the receiver, and of those that it selects.
+    health: Vec<(IntegrationKey, Health)>,
 }
 
 impl<'a> Row<'a> {
     fn of(cx: Context<'a>, receiver: &'a Receiver) -> Self {
-        let channel = cx.view.roster().selected(&receiver.name, cx.now).last();
-        let channel = channel.and_then(|it| cx.view.config.receiver(it));
-        let sender = channel.filter(|_| receiver.integrations.is_empty()).unwrap_or(receiver);
-        let health = sender.integrations.iter().map(|it| {
-            let integration = IntegrationId { name: it.name, index: it.index };
-            let key = IntegrationKey { receiver: sender.name.clone(), integration };
-            cx.view.health.get(&key).cloned().unwrap_or_default()
-        });
-        Self { receiver, sender, health: health.collect() }
+        let selected = cx.view.roster().selected(&receiver.name, cx.now);
+        let selected = Vec::from_iter(selected.filter_map(|name| cx.view.config.receiver(name)));
+        let senders = once(receiver).chain(selected.iter().copied());
+        let health = senders.flat_map(|sender| cx.view.health_of(sender)).collect();
+        Self { receiver, selected, health }
     }
 
     fn count(&self, has: impl Fn(&State) -> bool) -> usize {
-        self.health.iter().filter(|it| has(&it.state)).count()
+        self.health.iter().filter(|(_, health)| has(&health.state)).count()
+    }
+
+    fn needs_attention(&self, cx: Context<'_>) -> bool {
+        self.health.iter().any(|(_, health)| {
+            matches!(health.state, State::Fails { .. }) || health.failed_test(cx.now).is_some()
+        })
+    }
+
+    /// Returns the receivers that a test of this row sends to, as JSON.
+    fn senders(&self) -> Json {
+        let senders = once(self.receiver).chain(self.selected.iter().copied());
+        let mut json = Json::default();
+        json.list(senders.filter(|sender| !sender.integrations.is_empty()), |json, sender| {
+            json.string(&sender.name);
+        });
+        json
     }
 
     fn show(&self, cx: Context<'_>, has_peers: bool) -> Markup {
-        let (name, all) = (&self.receiver.name, &self.health);
-        let is_on_call = cx.view.config.extensions().schedules.target(name).is_some();
-        let is_own = *name == self.sender.name;
+        let name = &self.receiver.name;
+        let channel = self.selected.last();
         let kinds = BTreeSet::from_iter(self.receiver.integrations.iter().map(|it| it.name));
-        let kinds = Vec::from_iter(kinds.into_iter().chain(is_on_call.then_some("on_call")));
-        let who = people::paged_by(cx, name, cx.now);
+        let kinds = Vec::from_iter(kinds.into_iter().chain(channel.map(|_| "on_call")));
+        // The figures of a channel are in its own row.
+        let own = &self.health[..self.receiver.integrations.len()];
+        let has_figures = channel.is_none() || !own.is_empty();
+        let own = || own.iter().map(|(_, health)| health);
         html! { tr {
             th scope="row" {
                 a href=(alerts::of_receiver(cx, name)) { bdi { (short(name, 80)) } } " "
@@ -58,50 +73,60 @@ impl<'a> Row<'a> {
             }
             td {
                 (self.state(cx, has_peers))
-                @if is_on_call {
+                @if let Some(channel) = channel {
                     p.err {
-                        "pages " bdi { (who) }
-                        @if !is_own { " via " bdi { (short(&self.sender.name, 80)) } }
+                        "pages " bdi { (people::paged_by(cx, name, cx.now)) }
+                        " via " bdi { (short(&channel.name, 80)) }
                     }
                 }
             }
-            // The figures of a channel are in its own row.
             td.num.wideonly {
-                @if is_own { (all.iter().map(|it| it.delivered_of_late(cx.now)).sum::<u64>()) }
+                @if has_figures { (own().map(|it| it.delivered_of_late(cx.now)).sum::<u64>()) }
             }
-            td.num.wideonly { @if is_own { (all.iter().map(|it| it.waiting).sum::<usize>()) } }
-            td.num.wideonly { @match all.iter().filter_map(|it| it.delivered_at).max() {
-                _ if !is_own => {},
+            td.num.wideonly { @if has_figures { (own().map(|it| it.waiting).sum::<usize>()) } }
+            td.num.wideonly { @match own().filter_map(|it| it.delivered_at).max() {
+                _ if !has_figures => {},
                 Some(at) => (cx.time(at)),
                 None => "none",
             } }
-            @if cx.may(Permission::Admin) { td.num.only-script { @if !all.is_empty() {
-                button type="button" data-test=(self.sender.name)
+            @if cx.may(Permission::Admin) { td.num.only-script { @if !self.health.is_empty() {
+                button type="button" data-test=(name) data-senders=(self.senders().text)
                     aria-label=(alloc::format!("Test {}", short(name, 80))) { "Test" }
             } } }
         } }
     }
 
     fn state(&self, cx: Context<'_>, has_peers: bool) -> Markup {
-        let failing = self.health.iter().find_map(|it| match &it.state {
-            State::Fails { since, error } => Some((it, *since, error)),
+        let failing = self.health.iter().find_map(|(key, health)| match &health.state {
+            State::Fails { since, error } => Some((key, health, *since, error)),
             _ => None,
         });
+        let failed_test =
+            self.health.iter().find_map(|(key, health)| Some((key, health.failed_test(cx.now)?)));
         let part = |count| {
             html! {
                 @if let Some(part) = of_total(count, self.health.len()) { " (" (part) " integrations)" }
             }
         };
+        let describe = |key: &IntegrationKey, error: &str| {
+            html! {
+                @if key.receiver != self.receiver.name { bdi { (short(&key.receiver, 80)) } ": " }
+                (short(&cx.view.config.error_for(cx.actor, error), 300))
+            }
+        };
         html! {
-            @if let Some((health, since, error)) = failing {
+            @if let Some((key, health, since, error)) = failing {
                 span.to.bad {
                     (icon("bad")) "failing for " (cx.age(since))
                     (part(self.count(|it| matches!(it, State::Fails { .. }))))
                 }
                 p.err {
-                    (short(&cx.view.config.error_for(cx.actor, error), 300))
+                    (describe(key, error))
                     @if let Some(at) = health.paused(cx.now) { ". Next attempt " (cx.wait(at)) "." }
                 }
+            } @else if let Some((key, test)) = failed_test {
+                span.to.bad { (icon("bad")) "failed a test at " (cx.time(test.at)) }
+                p.err { (describe(key, &test.error)) }
             } @else { span.to { @match self.count(|it| *it == State::Works) {
                 _ if self.health.is_empty() => "no integrations",
                 0 if has_peers => "not used by this member since its start",
@@ -115,7 +140,7 @@ impl<'a> Row<'a> {
 pub(super) fn section(cx: Context<'_>) -> Markup {
     let used = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
     let mut rows = Vec::from_iter(used.map(|it| Row::of(cx, it)));
-    rows.sort_by_key(|row| row.count(|it| matches!(it, State::Fails { .. })) == 0);
+    rows.sort_by_key(|row| !row.needs_attention(cx));
     let has_peers = cx.view.cluster.as_ref().is_some_and(|it| it.peers.len() + it.failed_peers > 1);
     html! {
         section.card.flat #receivers aria-labelledby="rh" {

@@ -245,6 +245,7 @@ fn a_wrong_clock_is_reported_once_and_until_it_is_right() {
     test.until(1200.0);
     assert!((offset(&mut test) + 120.0).abs() < 1.0);
     assert!(test.get("/status").contains("clock is 2 minutes behind"));
+    assert!(test.get("/status").contains("<h1>The clock of member "));
     assert_eq!([0, 1].map(|member| test.logged(member, "PeerClockDiffers").len()), [1, 1]);
 
     test.fleet.world.clock_mut(peer).forward(Duration::from_secs(120));

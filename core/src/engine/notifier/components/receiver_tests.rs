@@ -249,8 +249,8 @@ impl ReceiverTests {
         calls
     }
 
-    /// Removes a finished test and returns its results.
-    pub(crate) fn take(&mut self, call: CallId) -> Option<Vec<IntegrationTestResult>> {
+    /// Removes a finished test and returns its receiver and its results.
+    pub(crate) fn take(&mut self, call: CallId) -> Option<(Arc<str>, Vec<IntegrationTestResult>)> {
         if self.running.get(&call).is_none_or(|test| test.unfinished > 0) {
             return None;
         }
@@ -262,7 +262,7 @@ impl ReceiverTests {
                 resolved: outcomes.resolved,
             }
         });
-        Some(results.collect())
+        Some((test.notification.receiver, results.collect()))
     }
 
     /// Opens the deliveries of a test.

@@ -49,8 +49,8 @@ pub(crate) enum Report {
     GossipLease(Box<LeaseMessage>),
     /// Dial the missing peers now.
     Reconnect,
-    /// The receiver test of a call has ended.
-    Tested(CallId, Vec<IntegrationTestResult>),
+    /// The test of a receiver, for which a call waits, has ended.
+    Tested(CallId, Arc<str>, Vec<IntegrationTestResult>),
 }
 
 /// A message that a service accepted and could not deliver.
