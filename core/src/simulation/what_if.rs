@@ -19,7 +19,7 @@ use super::{
     tally::Tally,
 };
 use crate::{
-    config::{Config, SERVER_EXTENSIONS},
+    config::{Config, EMBEDDED, SERVER_EXTENSIONS},
     engine::{Part, PartResult, WhatIf},
     history::{
         RecordedHistory,
@@ -301,8 +301,14 @@ pub(crate) fn start(request: WhatIf) -> PartResult {
 
 impl ServerJob {
     fn new(request: WhatIf) -> Result<Self, ReplayError> {
-        let config = load_routing(request.config.as_bytes(), &request.settings)
-            .map_err(ReplayError::Candidate)?;
+        let loaded = load_routing(request.config.as_bytes(), &request.settings);
+        let config = loaded.map_err(|mut error| {
+            // The text is from the request's field `config`, not from the server's file.
+            if error.file == request.settings.config_file.as_deref().unwrap_or(EMBEDDED) {
+                error.file = "config".into();
+            }
+            ReplayError::Candidate(error)
+        })?;
         // A request must not make the server read files.
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
         let budget = Budget::new(request.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());

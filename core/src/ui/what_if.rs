@@ -34,6 +34,9 @@ impl Choice {
     }
 }
 
+/// The maximum number of notes that are shown without a click.
+const OPEN_NOTES_MAX: usize = 3;
+
 /// The kinds of differences, each with its parameter value and its label.
 const TABS: [(&str, &str); 4] = [
     ("gone", "Lost"),
@@ -155,8 +158,13 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
                 } } }
             }
         }
-        @for note in &it.notes { p.soft { "Note: " (note) "." } }
         (numbers(it))
+        @if !it.notes.is_empty() {
+            details.card #notes open[it.notes.len() <= OPEN_NOTES_MAX] {
+                summary { (plural(it.notes.len(), "note")) " on this comparison" }
+                @for note in &it.notes { p.soft { "Note: " (note) "." } }
+            }
+        }
         nav.tabs #tabs aria-label="Differences" {
             @for (word, name) in TABS {
                 a href=(cx.link("/what-if", &[("id", &id), ("show", word)]) + "#tabs")
