@@ -9,6 +9,7 @@ mod acknowledge;
 mod alert;
 mod alert_parts;
 pub(crate) mod alerts;
+mod compact;
 pub(crate) mod complete;
 mod conditions;
 mod context;
@@ -149,21 +150,22 @@ impl fmt::Debug for RenderInputs<'_> {
 /// Returns the static asset with the given name.
 pub fn asset(name: &str) -> Option<Asset> {
     let (content_type, body) = match name {
-        "style.css" => ("text/css; charset=utf-8", include_str!("ui/style.css")),
+        "style.css" => ("text/css; charset=utf-8", compact::compact!(include_str!("ui/style.css"))),
         // The scripts are concatenated to save requests.
         "app.js" => (
             SCRIPT,
-            concat!(
+            compact::compact!(concat!(
                 include_str!("ui/script/early.js"),
                 include_str!("ui/script/base.js"),
                 include_str!("ui/script/fields.js"),
                 include_str!("ui/script/calendar.js"),
                 include_str!("ui/script/silence.js"),
                 include_str!("ui/script/actions.js"),
+                include_str!("ui/script/patch.js"),
                 include_str!("ui/script/fresh.js"),
                 include_str!("ui/script/keys.js"),
                 include_str!("ui/script/begin.js"),
-            ),
+            )),
         ),
         "icon.svg" => ("image/svg+xml", include_str!("ui/icon.svg")),
         "icon-firing.svg" => ("image/svg+xml", include_str!("ui/icon-firing.svg")),

@@ -47,12 +47,12 @@ use crate::{
 /// Maximum alert groups on one page of the web UI.
 pub(crate) const PAGE_GROUPS_MAX: usize = 30;
 
-/// Maximum bytes of a page's rows, which keeps the page below 150 kB with its layout and assets.
-/// Groups are always shown, and their alerts as long as there is room.
-pub(crate) const PAGE_LIST_BYTES_MAX: usize = 60_000;
+/// Maximum bytes of a page of the list together with its style sheet and script. Rows are always
+/// shown, and their alerts as long as there is room.
+const PAGE_BYTES_MAX: usize = 150_000;
 
-/// The part of [`PAGE_LIST_BYTES_MAX`] that stays free, as the layout and assets exceed 90 kB.
-const RESERVED_BYTES: usize = 5_500;
+/// The part of [`PAGE_BYTES_MAX`] that stays free for the layout around the rows.
+const LAYOUT_BYTES: usize = 7_400;
 
 /// Maximum alerts of a collapsed group on a page with several groups.
 pub(crate) const PAGE_GROUP_ALERTS_MAX: usize = 10;
@@ -108,6 +108,7 @@ impl Choice {
         let names: Vec<String> = names.map(ToOwned::to_owned).collect();
         let is_custom = last("customGrouping").is_some_and(|custom| custom != "false");
         let rows = match last("rows").as_deref() {
+            _ if is_custom && !names.is_empty() => Rows::Labels(names),
             Some("name") => Rows::Names,
             Some("group") => Rows::Groups,
             Some("alert") => Rows::Alerts,
@@ -240,9 +241,9 @@ impl ListData<'_> {
         LabelLinks { list: self.link(more), filters: &self.filters, mode: self.cx.about.mode }
     }
 
-    /// Renders the overview of some alerts if their list has several pages.
+    /// Renders the overview of some alerts, unless one page can list them all.
     fn overview(&self, part: Part, alerts: &[AlertId], more: &[(&str, &str)]) -> Markup {
-        html! { @if part.pages > 1 {
+        html! { @if part.pages > 1 || alerts.len() > PAGE_ALERTS_MAX {
             (overview::show(&self.cx.entries(alerts), &self.label_links(more)))
         } }
     }
@@ -414,6 +415,8 @@ fn view_menu(data: &ListData<'_>) -> Markup {
                 }
                 div.field {
                     label for="group" { "Custom labels" }
+                    // Names in a field that was empty are a choice, whatever "One row per" says.
+                    @if names.is_empty() { (keep(&[("customGrouping", "true")])) }
                     input.in #group name="group" value=(names) autocomplete="off" spellcheck="false"
                         data-complete="names" placeholder="cluster, team";
                 }
@@ -479,7 +482,7 @@ fn shortcuts(data: &ListData<'_>) -> Markup {
         nav.pickone #shortcuts aria-label="Responder filters" {
             (toggle("@state=unacknowledged", "Unacknowledged"))
             @if cx.user().is_some() { (toggle("@mine", "Mine")) } @else {
-                button.only-script type="button" data-mine { "Mine" }
+                button.btn.only-script type="button" data-mine { "Mine" }
             }
         }
     } }
@@ -525,7 +528,9 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
                                 _ => "No severity",
                             };
                             h2 { (name) " " span.soft { (gathered.ranks[rank]) } }
-                            ul { @for row in rows.iter().filter(|row| row.0 == rank) { (row.1) } }
+                            ul data-key=(class) {
+                                @for row in rows.iter().filter(|row| row.0 == rank) { (row.1) }
+                            }
                         }
                     }
                 } @else {
@@ -574,12 +579,14 @@ fn rows_of(
         .map(|((problem, shared), silence)| controls(data, problem, shared, silence))
         .collect();
     // A row also has its enclosing tags, and may link to all its alerts.
-    let frame_bytes = data.link(&[]).len() + 200;
+    let frame_bytes = data.link(&[]).len() + 230;
     let taken: usize = (heads.iter().zip(&controls))
         .map(|(head, it)| head.0.len() + it.checkbox.0.len() + it.buttons.0.len() + frame_bytes)
         .sum();
+    let assets = ["style.css", "app.js"].into_iter().filter_map(super::asset);
+    let asset_bytes: usize = assets.map(|asset| asset.body.len()).sum();
     let mut bytes_left =
-        PAGE_LIST_BYTES_MAX.saturating_sub(RESERVED_BYTES + overview_bytes + taken);
+        PAGE_BYTES_MAX.saturating_sub(asset_bytes + LAYOUT_BYTES + overview_bytes + taken);
     let links = data.label_links(&[]);
     let mut alerts_left = 2 * PAGE_ALERTS_MAX;
     let mut rows = Vec::new();
@@ -666,7 +673,7 @@ fn row(
     is_open: bool,
 ) -> Markup {
     html! {
-        li.row data-key=(problem.id(data.cx.view)) {
+        li.row data-key=(problem.id(data.cx.view)) data-alerts=(problem.version(data.cx.view)) {
             (controls.checkbox)
             details open[is_open] { (head) ul.inner { (lines) li.do { (controls.buttons) } } }
         }

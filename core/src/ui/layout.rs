@@ -158,6 +158,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                         }
                     }
                 }
+                div.news role="status" {}
                 div #notice role="status" aria-live="polite" {}
                 main #main tabindex="-1" { (main) }
                 (footer(cx))

@@ -350,6 +350,16 @@ impl<'a> Problem<'a> {
         format!("{:016x}", fnv1a(name.as_bytes()))
     }
 
+    /// Returns a digest of the row's firings, by which a refresh sees that they have changed.
+    pub(super) fn version(&self, view: &View) -> String {
+        let entries = self.alerts.iter().filter_map(|id| view.alerts.get(id.0));
+        let digest = entries.fold(0, |digest, entry| {
+            let start = entry.alert.starts_at.at.as_micros().cast_unsigned();
+            digest ^ xxh64(&(entry.nflog_hash ^ start).to_le_bytes())
+        });
+        format!("{digest:016x}")
+    }
+
     /// Sorts the first `count` alerts into place: the newest first, then the most severe.
     pub(super) fn sort(&mut self, view: &View, count: usize) {
         let mut ranks = Ranks::default();

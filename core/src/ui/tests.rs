@@ -274,6 +274,25 @@ fn the_overview_counts_each_alert_of_the_tab_once() {
 }
 
 #[test]
+fn the_overview_of_one_row_counts_exactly_among_many_uneven_labels() {
+    let own = |n: usize| {
+        // More constant labels than are counted, some of them missing, around the frequent value.
+        let constant = (0..90).filter(move |i| n % 7 != 0 || i % 40 != n % 40);
+        let mut pairs = Vec::from_iter(constant.map(|i| (alloc::format!("l{i:02}"), "x".into())));
+        pairs.push(("host".into(), alloc::format!("h{n}")));
+        pairs.extend((n % 3 != 0).then(|| ("zone".into(), String::from("a"))));
+        pairs
+    };
+    let all = Vec::from_iter((0..300).map(own));
+    let all = all.iter().map(|own| Vec::from_iter(own.iter().map(|(k, v)| (&**k, &**v))));
+    let all = Vec::from_iter(all);
+    let view = view(&Vec::from_iter(all.iter().map(|pairs| (&pairs[..], ""))), Vec::new());
+    let page = render(&view, "/", "");
+    assert_eq!(page.matches("<li class=\"row\"").count(), 1);
+    assert!(page.contains("zone=a</bdi> <b>200</b>"), "{page}");
+}
+
+#[test]
 fn control_characters_in_a_matcher_survive_the_form() {
     let odd = "a\r\nb\u{1}\"\\";
     let query = [("set", "0"), ("name", "path"), ("way", "is"), ("value", odd)];

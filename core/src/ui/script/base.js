@@ -61,8 +61,10 @@ const SESSION =
 // Fetches a URL. Every failure becomes an error with a message for the user.
 async function request(url, options = {}) {
   let answer;
+  let text;
   try {
     answer = await fetch(url, { redirect: "manual", ...options });
+    text = await answer.text();
   } catch {
     throw new Error("The server is unreachable");
   }
@@ -70,7 +72,6 @@ async function request(url, options = {}) {
   // campana's own 401 is JSON, and names the missing permission.
   const isProxy = answer.status === 401 && !type.includes("json");
   if (answer.type === "opaqueredirect" || isProxy) throw new Error(SESSION);
-  const text = await answer.text();
   if (answer.ok) return { text, type };
   let why = type.includes("html") ? "" : text.trim();
   try {
@@ -82,13 +83,15 @@ async function request(url, options = {}) {
   if (typeof why !== "string" || why.length > 1000) why = "";
   const failed = `Server error (${answer.status})${why && `: ${why}`}`;
   const error = new Error(answer.status >= 500 ? failed : why || `The server rejected the request (${answer.status})`);
-  throw Object.assign(error, { status: answer.status });
+  throw Object.assign(error, { status: answer.status, text });
 }
 
+const parsePage = (text) => new DOMParser().parseFromString(text, "text/html");
+
 // Fetches a page or a fragment, which must contain an element that matches the selector `sign`.
-async function page(url, sign) {
-  const { text } = await request(url, { headers: { Accept: "text/html" } });
-  const read = new DOMParser().parseFromString(text, "text/html");
+async function page(url, sign, signal = null) {
+  const { text } = await request(url, { headers: { Accept: "text/html" }, signal });
+  const read = parsePage(text);
   if (!read.querySelector(sign)) throw new Error(SESSION);
   return read;
 }
@@ -185,7 +188,8 @@ function sayTime(at, isBrief = false) {
 function showTimes(within) {
   for (const time of every("time[datetime]", within)) {
     const at = new Date(time.dateTime);
-    if (!Number.isNaN(at.getTime())) time.textContent = sayTime(at, "brief" in time.dataset);
+    const text = Number.isNaN(at.getTime()) ? time.textContent : sayTime(at, "brief" in time.dataset);
+    if (time.textContent !== text) time.textContent = text;
   }
 }
 

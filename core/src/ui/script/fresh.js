@@ -1,136 +1,196 @@
-// Auto-refresh. Text is updated in place; new rows are deferred while the user reads, selects or has a row expanded.
+// Refreshes every page. If that fails, or if a part is held back for the user, a bar at the top says so.
 
-// A refresh must not discard a selection or an interaction in progress.
-const isAway = () =>
-  document.hidden ||
-  Boolean(
-    one(
-      "dialog[open], #silence, #acknowledge, #escalate, #firing, #take, #settings, #what-if :focus, details.menu[open]",
-    ),
-  );
+const SLOW_MS = 5000;
+const TIMEOUT_MS = 30000;
+// The section with an alert's last days reads much history.
+const DAYS_MS = 60000;
 
-function isReading() {
-  const main = one("#main");
-  const field = one("#filter");
-  return Boolean(
-    !getSelection().isCollapsed ||
-      scrollY > 200 ||
-      one(".row > input:checked, .row > details[open]", main) ||
-      (field && (field === document.activeElement || field.value !== field.defaultValue)) ||
-      one("li.row :focus, li.row button:hover", main),
-  );
+// Cancels the refresh in flight.
+let loading = null;
+let daysLoadedAt = -DAYS_MS;
+const begunForms = new WeakSet();
+
+// A forced refresh follows a request of the user, and holds nothing back. Resolves when the page is fresh, or says
+// that it is not.
+async function refresh(force = false) {
+  // The silence form has its own preview, which saving checks. A refused form cannot be loaded again.
+  const isPaused = () => one("#silence, #refused") || (!force && (document.hidden || one("dialog[open]")));
+  if (isPaused() || (loading && !force)) return;
+  loading?.abort();
+  const own = new AbortController();
+  loading = own;
+  await new Promise((resolve) => {
+    const fail = (why) => {
+      const text = `No response since ${one("#fresh time").textContent}. The data shown may be out of date. ${why}.`;
+      if (loading === own) warn(text, "Retry", retry);
+      resolve(null);
+    };
+    const timers = [setTimeout(fail, SLOW_MS, "The server is slow"), setTimeout(() => own.abort(), TIMEOUT_MS)];
+    load(own.signal)
+      .then((fresh) => loading === own && !isPaused() && update(fresh, force))
+      .catch((error) => fail(error.message))
+      .finally(() => {
+        timers.forEach(clearTimeout);
+        if (loading === own) loading = null;
+        resolve(null);
+      });
+  });
 }
 
-async function refresh(force = false) {
-  if (!force && isAway()) return;
-  let fresh;
-  try {
-    fresh = await page(location.href, "#main");
-  } catch (error) {
-    if (error.status === 404) return location.reload();
-    const { at } = one("#fresh").dataset;
-    notice(`No response since ${at}. The data shown may be out of date. ${error.message}.`, "Retry", () =>
-      refresh(true),
-    );
-    root.dataset.stale = "";
-    return;
+function retry() {
+  loading?.abort();
+  loading = null;
+  refresh();
+}
+
+// Goes to another URL of this page, and keeps what the user has typed.
+function visit(url) {
+  history.pushState(null, "", url);
+  return refresh(true);
+}
+
+// Shows the bar, or hides it if there is no label.
+function warn(text, label = "", onclick = null) {
+  const bar = one(".news");
+  if (bar.textContent !== text + label)
+    bar.replaceChildren(...(label ? [text, make("button", { type: "button", textContent: label, onclick })] : []));
+}
+
+const rowsOf = (within) => new Map(every("li.row[data-key]", within).map((row) => [row.dataset.key, row]));
+const isExpanded = (row) => one("details[open]", row);
+const isInUse = (row) => one(":checked, details[open], :focus, button:hover", row);
+// Identifies what the actions of a row cover.
+const versionOf = (row) => row.dataset.alerts ?? row.dataset.silence;
+const lacksAlerts = (row) => one("[data-more]", row) && !one("[data-alert]", row);
+
+// Fetches a row with the alerts that its page has left out. Returns nothing if the row is gone.
+const loadRow = async (row, signal) =>
+  rowsOf(await page(one("[data-more]", row).getAttribute("href"), "#main", signal)).get(row.dataset.key);
+
+// Fetches this page, with the alerts of the expanded rows.
+async function load(signal) {
+  const fresh = await page(location.href, "#main", signal).catch((error) => {
+    const missing = error.status === 404 && parsePage(error.text);
+    if (missing && one("#main", missing)) return missing;
+    throw error;
+  });
+  const rows = rowsOf(document);
+  for (const [key, row] of rowsOf(fresh)) {
+    const whole = rows.has(key) && isExpanded(rows.get(key)) && lacksAlerts(row) && (await loadRow(row, signal));
+    if (!whole) continue;
+    one(".inner", row).replaceWith(one(".inner", whole));
+    row.dataset.alerts = whole.dataset.alerts;
   }
-  if (!force && isAway()) return;
-  if ("stale" in root.dataset) {
-    delete root.dataset.stale;
-    notice("");
+  return fresh;
+}
+
+function update(fresh, force) {
+  const [main, next, rows] = [one("#main"), one("#main", fresh), rowsOf(document)];
+  const [focus, restoreFocus] = [one(":focus"), keepFocus()];
+  const hasDays = one("[data-days]", next);
+  const held = every(`details.menu[open]${hasDays ? ", #days" : ""}`);
+  for (const row of rows.values()) row.classList.remove("over", "outdated");
+  const pending = force ? "" : holdRows(rows, next, held) || holdForms(next, held);
+  patch(main, next, held);
+  // A row that has moved to another section is a new element.
+  for (const [key, row] of rowsOf(main)) {
+    const old = rows.get(key) ?? row;
+    if (isExpanded(old)) one("details", row).open = true;
+    if (one(":checked", old) && one("input", row)) one("input", row).checked = true;
   }
-  stamp();
+  if (!pending) one("#fresh time").replaceWith(one("#fresh time", fresh));
   document.title = fresh.title;
   one("link[rel=icon]").href = one("link[rel=icon]", fresh).href;
-  const news = one("#main", fresh);
-  // The On-call page has no rows to update in place, and must not show a past shift.
-  if (!force && isReading() && !one(".schedule")) renew(news);
-  else replace(news);
-}
-
-// Identifies the alerts that the actions of a row cover.
-const alertsOf = (row) => one("[data-acknowledge]", row)?.dataset.acknowledge ?? one("input", row)?.dataset.seen;
-
-// Updates existing rows in place. A row that is selected, expanded or focused keeps its alerts.
-function renew(news) {
-  for (const selector of ["#tabs", ".trouble", "#overview"]) {
-    const [old, other] = [one(selector), one(selector, news)];
-    if (old && other && !old.contains(document.activeElement)) old.replaceChildren(...other.childNodes);
-  }
-  if (!one("#overview", news)) one("#overview")?.remove();
-  const there = new Map(every("li.row[data-key]", news).map((row) => [row.dataset.key, row]));
-  let changed = 0;
-  for (const row of every("#main li.row[data-key]")) {
-    const other = there.get(row.dataset.key);
-    row.classList.toggle("over", !other);
-    there.delete(row.dataset.key);
-    if (other && alertsOf(row) !== alertsOf(other)) {
-      if (one(":checked, details[open], :focus", row)) changed += 1;
-      else {
-        one("details", other).open = false;
-        row.replaceWith(other);
-      }
-      continue;
-    }
-    const [old, now] = [one("summary", row), other && one("summary", other)];
-    if (old && now && old.innerHTML !== now.innerHTML) old.replaceChildren(...now.childNodes);
-  }
-  showTimes(one("#main"));
-  one(".news")?.remove();
-  const count = (number, kind) => (number ? [`${number} ${kind} problem${number === 1 ? "" : "s"}`] : []);
-  const text = [...count(there.size, "new"), ...count(changed, "changed")].join(", ");
-  if (!text) return;
-  const button = make("button", { type: "button", textContent: text, onclick: () => refresh(true) });
-  one("#list")?.before(make("div", { className: "news" }, button));
-}
-
-// Replaces the page content, preserving expanded rows, the selection, the focus and typed text.
-function replace(news) {
-  const main = one("#main");
-  const open = new Set(every("li.row > details[open]", main).map((it) => it.parentElement.dataset.key));
-  const shut = new Set(every("li.row > details:not([open])", main).map((it) => it.parentElement.dataset.key));
-  const chosen = new Set(every(".row > input:checked", main).map((box) => box.closest(".row").dataset.key));
-  const focus = /** @type {any} */ (document.activeElement)?.closest("li.row[data-key]");
-  const field = one("#filter");
-  const typed = field && field.value !== field.defaultValue ? field.value : null;
-  const top = scrollY;
-  const restoreFocus = keepFocus();
-  main.replaceChildren(...news.childNodes);
-  dress(main);
-  for (const row of every("li.row[data-key]", main)) {
-    const details = one("details", row);
-    if (details && open.has(row.dataset.key)) details.open = true;
-    if (details && shut.has(row.dataset.key)) details.open = false;
-    const box = one("input", row);
-    if (box) box.checked = chosen.has(row.dataset.key);
-  }
-  if (typed !== null && one("#filter")) one("#filter").value = typed;
-  if (focus) one(`[data-key="${CSS.escape(focus.dataset.key)}"] summary`)?.focus({ preventScroll: true });
-  scrollTo({ top, behavior: "instant" });
+  warn("", pending, () => refresh(true));
+  dress(document.body);
+  if (!one(":focus")) focus?.focus({ preventScroll: true });
   restoreFocus();
+  for (const row of rowsOf(main).values()) fill(row);
+  if (hasDays) loadDays(hasDays);
 }
 
-function stamp() {
-  const place = one("#fresh");
-  const time = make("time", { dateTime: new Date(Date.now() + skew).toISOString() });
-  place.replaceChildren("As of ", time);
-  showTimes(place);
-  place.dataset.at = time.textContent;
+// While a row is in use, it keeps its alerts and no row moves. Returns what is held back, in words.
+function holdRows(rows, next, held) {
+  if (![...rows.values()].some(isInUse)) return "";
+  const nextRows = rowsOf(next);
+  const counts = { new: [...nextRows.keys()].filter((key) => !rows.has(key)).length, changed: 0, removed: 0 };
+  for (const [key, row] of rows) {
+    const other = nextRows.get(key);
+    if (!other) {
+      counts.removed += 1;
+      row.classList.add("over");
+    } else if (isInUse(row) && versionOf(row) !== versionOf(other)) {
+      counts.changed += 1;
+      row.classList.add("outdated");
+      held.push(row);
+    } else patch(row, other);
+  }
+  const order = (within) => String(every("#list h2, li.row", within).map((element) => element.dataset.key));
+  const hasMoved = order(document) !== order(next);
+  if (hasMoved) {
+    held.push(one("#chosen"));
+    one("#list.empty", next)?.removeAttribute("id");
+  }
+  const noun = one("li.sil") ? "silence" : "problem";
+  const parts = Object.entries(counts).filter(([, count]) => count);
+  const text = parts.map(([kind, count]) => `${count} ${kind} ${noun}${count === 1 ? "" : "s"}`).join(", ");
+  return text || (hasMoved ? "Show the new order" : "");
 }
 
-// Loads a row's alerts when it is expanded, if they were omitted from the page.
-async function fill(details) {
-  const more = one("[data-more]", details);
-  const row = details.closest("li.row");
-  if (!more || !details.open || one("[data-alert]", details) || details.dataset.filling) return;
-  details.dataset.filling = "yes";
+// The hidden fields of a form to fill in say what the user saw, so only the user updates them. Such a form is removed
+// only if the user has not begun it. Returns what is held back, in words.
+function holdForms(next, held) {
+  const versions = "[name=fingerprints], [name=acknowledgements], [name=overrides]";
+  const meaning = (form) => form.textContent + every(versions, form).map((field) => field.value);
+  let pending = "";
+  for (const form of every("form[id][method=post]:has([type=hidden]):has(.in)")) {
+    const other = one(`form#${form.getAttribute("id")}`, next);
+    if (!other && !begunForms.has(form) && !form.matches(":focus-within")) continue;
+    held.push(form);
+    if (!other || meaning(other) !== meaning(served.get(form).source)) pending = "The form is out of date. Update it";
+  }
+  return pending;
+}
+
+// Loads the alerts of an expanded row, if its page has left them out.
+async function fill(row) {
+  if (!isExpanded(row) || !lacksAlerts(row) || row.ariaBusy) return;
+  row.ariaBusy = "true";
   try {
-    const fresh = one(`[data-key="${CSS.escape(row.dataset.key)}"] .inner`, await page(more.href, "#main"));
-    if (fresh) one(".inner", details).replaceChildren(...fresh.childNodes);
-    showTimes(details);
+    const whole = await loadRow(row);
+    if (whole) patch(one(".inner", row), one(".inner", whole));
+    showTimes(row);
   } catch (error) {
     notice(`The alerts of this problem could not be loaded. ${error.message}.`);
   }
-  delete details.dataset.filling;
+  row.ariaBusy = null;
 }
+
+// Loads an alert's last days after the rest of its page.
+async function loadDays(link) {
+  if (performance.now() < daysLoadedAt + DAYS_MS) return;
+  daysLoadedAt = performance.now();
+  try {
+    const days = one("#days", await page(link.getAttribute("href"), "#days"));
+    patch(one("#days"), days);
+    showTimes(one("#days"));
+  } catch {
+    /* the section keeps its link */
+  }
+}
+
+// This runs before the other scripts change the page.
+addEventListener("DOMContentLoaded", () => {
+  track(one("#main"));
+  for (const row of rowsOf(document).values()) fill(row);
+  if (one("[data-days]")) loadDays(one("[data-days]"));
+  const onToggle = ({ target }) => target.matches("li.row > details") && fill(target.parentElement);
+  document.addEventListener("toggle", /** @type {any} */ (onToggle), true);
+  document.addEventListener("input", (/** @type {any} */ { target }) => target.form && begunForms.add(target.form));
+  setInterval(() => one("#working") && refresh(), 1000);
+  const seconds = Number(recall("refresh", "15"));
+  if (!(seconds > 0)) return;
+  setInterval(refresh, seconds * 1000);
+  // A page that returns from the background or from the browser's cache can be hours old.
+  document.addEventListener("visibilitychange", () => refresh());
+});

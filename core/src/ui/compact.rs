@@ -1,0 +1,63 @@
+//! Removes the comments and the layout of the style sheet and the script at compile time. They are
+//! a quarter of the bytes that a first visit loads.
+
+/// Returns a constant text without its indentation, comment lines and needless line breaks. No
+/// string in the text may span lines.
+macro_rules! compact {
+    ($source:expr) => {{
+        const SOURCE: &[u8] = $source.as_bytes();
+        const COMPACT: &([u8; SOURCE.len()], usize) = &$crate::ui::compact::to_array(SOURCE);
+        const TEXT: &str = match str::from_utf8(COMPACT.0.split_at(COMPACT.1).0) {
+            Ok(text) => text,
+            Err(_) => panic!("only whole lines and ASCII characters are removed"),
+        };
+        TEXT
+    }};
+}
+pub(super) use compact;
+
+/// Returns the compact form of `N` bytes, and its length.
+pub(super) const fn to_array<const N: usize>(mut source: &[u8]) -> ([u8; N], usize) {
+    let (mut out, mut length) = ([0; N], 0);
+    while let Some(end) = find(source, b"\n") {
+        let (line, rest) = source.split_at(end + 1);
+        source = rest;
+        let code = line.trim_ascii();
+        let kept = match code {
+            [] | [b'/', b'/', ..] => continue,
+            [b'/', b'*', ..] if matches!(find(code, b"*/"), Some(at) if at + 2 == code.len()) => {
+                continue;
+            }
+            // A comment at the end of a line needs the line break.
+            [.., b'{' | b'}' | b'(' | b';' | b','] if find(code, b"//").is_none() => code,
+            _ => line.trim_ascii_start(),
+        };
+        out.split_at_mut(length).1.split_at_mut(kept.len()).0.copy_from_slice(kept);
+        length += kept.len();
+    }
+    assert!(source.is_empty(), "the formatter ends every file with a line break");
+    (out, length)
+}
+
+/// Returns the first position of one or two bytes.
+const fn find(text: &[u8], wanted: &[u8]) -> Option<usize> {
+    let (mut at, last) = (0, wanted.len() - 1);
+    while at + last < text.len() {
+        if text[at] == wanted[0] && text[at + last] == wanted[last] {
+            return Some(at);
+        }
+        at += 1;
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_layout_and_whole_comment_lines_are_removed() {
+        let text = compact!(
+            "// a\nif (b) {\n  /* c */\n\n  /* d */ é(); /* e */\n  f(); // g;\n} else\n  h;\n"
+        );
+        assert_eq!(text, "if (b) {/* d */ é(); /* e */\nf(); // g;\n} else\nh;");
+    }
+}
