@@ -196,27 +196,41 @@ async function copy(button, word) {
   button.focus();
 }
 
-// Filters the list by the user's stored name.
+const personFilter = (name) => `@person=${JSON.stringify(name)}`;
+
+// Filters the list by the user's stored name, or removes that filter.
 async function mine() {
   const name = await myName("Show my alerts", "Show");
   if (!name) return;
   const url = new URL(location.href);
   url.searchParams.delete("page");
-  url.searchParams.append("filter", `@person=${JSON.stringify(name)}`);
+  if (url.searchParams.has("filter", personFilter(name))) url.searchParams.delete("filter", personFilter(name));
+  else url.searchParams.append("filter", personFilter(name));
   location.assign(url);
 }
 
-// Sends test notifications to a receiver, and shows the result of each integration.
+// Tests a receiver and the channel of its person on call, and shows the result of each integration, failures first.
 async function test(_button, receiver) {
-  if (!(await ask(`Send a test alert to ${receiver}? It may page somebody.`, "Send"))) return;
+  // The shift may have changed since the page loaded.
+  const button = one(`[data-test="${CSS.escape(receiver)}"]`, await page(location.href, "#main"));
+  const senders = JSON.parse(button?.dataset.senders ?? "[]");
+  if (!senders.length) throw new Error("The receiver no longer has an integration to test");
+  if (!(await ask(`Send a test alert to ${senders.join(" and ")}? It may page somebody.`, "Send"))) return;
   notice(`Testing ${receiver}…`);
-  const all = await json("POST", `/api/v2/receivers/test?${new URLSearchParams({ receiver })}`);
-  const line = ({ integration, firing, resolved }) => {
-    const error = firing.error ?? resolved?.error;
-    return `${integration} ${error ? `failed: ${error}` : "delivered"}.`;
-  };
+  const [failed, delivered] = [[], []];
+  for (const sender of senders) {
+    const results = await json("POST", `/api/v2/receivers/test?${new URLSearchParams({ receiver: sender })}`).catch(
+      (error) => [{ integration: "*", firing: { error: `no result: ${error.message}` } }],
+    );
+    for (const { integration, firing, resolved } of results) {
+      const name = senders.every((name) => name === receiver) ? integration : `${sender} ${integration}`;
+      const error = firing.error ?? resolved?.error;
+      if (error) failed.push(`${name} failed: ${error}.`);
+      else delivered.push(`${name} delivered.`);
+    }
+  }
   await refresh(true);
-  notice(`Test of ${receiver}: ${all.map(line).join(" ")}`);
+  notice(`Test of ${receiver}: ${[...failed, ...delivered].join(" ")}`);
 }
 
 const ACTIONS = {

@@ -1,8 +1,36 @@
 // Initializes the page once the DOM is loaded.
 
+const dressed = new WeakSet();
+
+// Sets up the elements that are new on the page.
 function dress(within) {
   showTimes(within);
   for (const input of every("[data-complete]:not([role])", within)) combo(input);
+  for (const [selector, work] of /** @type {[string, any][]} */ ([
+    ["#silence", dressSilenceForm],
+    ["#acknowledge, #escalate", dressAuthor],
+    ["#take", dressTake],
+    ["#settings", dressSettings],
+    ["#what-if", dressWhatIf],
+    ["[data-mine]", dressMine],
+    ["[data-host]", (host) => host.replaceChildren(location.host)],
+  ])) {
+    const place = one(selector, within);
+    if (!place || dressed.has(place)) continue;
+    dressed.add(place);
+    work(place);
+  }
+}
+
+function dressMine(button) {
+  if (new URL(location.href).searchParams.has("filter", personFilter(recall("defaultCreator", ""))))
+    button.ariaCurrent = "true";
+}
+
+// Opens a closed section that a link leads to.
+function reveal(hash) {
+  const section = document.getElementById(hash.slice(1));
+  if (section instanceof HTMLDetailsElement) section.open = true;
 }
 
 function dressSettings(form) {
@@ -62,22 +90,19 @@ function dressWhatIf(form) {
     try {
       const files = { config: config.value, extensions: extensions?.value.trim() ? extensions.value : undefined };
       const { id } = await json("POST", `/api/v2/what-if?since=${since.value}`, files);
-      location.href = `${prefix}/what-if?id=${id}`;
+      await visit(`${prefix}/what-if?id=${id}`);
     } catch (error) {
       say(`${error.message}.`);
     }
   });
-}
-
-// Loads an alert's recent history after the rest of the page.
-async function bringDays(link) {
-  try {
-    const fresh = one("#days", await page(link.href, "#days"));
-    one("#days").replaceChildren(...fresh.childNodes);
-    showTimes(one("#days"));
-  } catch {
-    /* keep the link as a fallback */
-  }
+  // The form keeps its text while the user looks at results.
+  one("#main").addEventListener("click", (event) => {
+    const tab = event.target.closest("#tabs a");
+    if (!tab || event.ctrlKey || event.metaKey) return;
+    event.preventDefault();
+    visit(tab.href);
+  });
+  addEventListener("popstate", () => refresh(true));
 }
 
 function begin() {
@@ -89,41 +114,23 @@ function begin() {
   }
   dress(main);
   nameZone();
-  stamp();
-  for (const details of every("li.row > details[open]")) fill(details);
-  for (const [selector, work] of /** @type {[string, any][]} */ ([
-    ["#silence", dressSilenceForm],
-    ["#acknowledge, #escalate", dressAuthor],
-    ["#take", dressTake],
-    ["#settings", dressSettings],
-    ["#what-if", dressWhatIf],
-    ["[data-days]", bringDays],
-  ])) {
-    const place = one(selector);
-    if (place) work(place);
-  }
-  const host = one("[data-host]");
-  if (host) host.textContent = location.host;
+  reveal(location.hash);
   const agrees = one("#agrees");
   if (agrees)
     agrees.textContent =
       Math.abs(skew) < 5000
         ? "in sync with this browser"
         : `${writeSpan(Math.abs(skew))} ${skew > 0 ? "ahead of" : "behind"} this browser`;
-  document.addEventListener(
-    "toggle",
-    (event) => {
-      const details = /** @type {any} */ (event.target);
-      if (details.matches?.("li.row > details")) fill(details);
-    },
-    true,
-  );
+  // A slow network explains a smaller difference.
+  if (agrees && Math.abs(skew) >= 120000)
+    one(".lead").append(make("p", { className: "error" }, `The server's clock is ${agrees.textContent}.`));
   document.addEventListener("click", (event) => {
     const target = /** @type {any} */ (event.target);
     const button = target.closest?.("button");
     // The second half of a double click would hit the button that has taken the place of the first.
     const isDouble = event.detail > 1 && button?.matches("[data-hush], [data-take], [data-leave], [data-end]");
     if (button && !isDouble) act(button);
+    reveal(target.closest?.("a[href^='#']")?.hash ?? "");
     if (target.closest?.("[data-keys]")) {
       event.preventDefault();
       showKeys().catch((error) => notice(`${error.message}.`));
@@ -136,13 +143,8 @@ function begin() {
     if (/** @type {any} */ (event.target).id !== "search") return;
     for (const [name, value] of [...event.formData])
       if (value === "" || (name === "rows" && value === "problem")) event.formData.delete(name);
+    if (!event.formData.has("group")) event.formData.delete("customGrouping");
   });
   document.addEventListener("keydown", onKey);
-  const seconds = Number(recall("refresh", "15"));
-  if (seconds > 0) setInterval(refresh, seconds * 1000);
-  if (one("#working"))
-    setInterval(() => {
-      if (one("#working")) refresh(true);
-    }, 1000);
 }
 addEventListener("DOMContentLoaded", begin);
