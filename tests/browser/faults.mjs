@@ -84,7 +84,7 @@ export const faults = {
       if (message.includes("unreachable")) await inspect(page);
       assert.ok((await page.locator("li.row").count()) > 0, "what was there stays");
       await page.unrouteAll();
-      await until(page, () => document.querySelector("#notice")?.textContent === "");
+      await until(page, () => document.querySelector(".news")?.textContent === "");
       await close();
     }
   },

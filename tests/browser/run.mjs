@@ -1,6 +1,6 @@
 // Runs all tests on every server that CAMPANA_BROWSER_SERVERS names, in one browser.
 //
-// The variable holds JSON: [{"name", "look", "flows", "url", "prefixed", "big", "storm",
+// The variable holds JSON: [{"name", "binary", "look", "flows", "url", "prefixed", "big", "storm",
 // "clustered", "kubernetes"}]. `url` is a dedicated server for each binary and variant (`look`). The
 // others may be shared: one under a path prefix, one with very many alerts, one with a failed cluster,
 // one with a peer, and one that runs kubernetes.yml. Without `flows`, only the appearance of the pages
@@ -10,6 +10,7 @@ import { coverage, formCoverage } from "./coverage.mjs";
 import { faults } from "./faults.mjs";
 import { flows } from "./flows.mjs";
 import { forms, scriptedForms } from "./forms.mjs";
+import { freshness } from "./freshness.mjs";
 import { seedKubernetes } from "./kubernetes.mjs";
 import { LOOKS, launch } from "./lib.mjs";
 import { looks } from "./looks.mjs";
@@ -26,6 +27,7 @@ const scripted = {
   ...silencing,
   ...past,
   ...faults,
+  ...freshness,
   ...looks,
   ...coverage,
   ...schedules,
@@ -63,7 +65,7 @@ async function withTimeout(work) {
   }
 }
 
-async function play({ name, look, flows: hasFlows, url, prefixed, big, storm, clustered, kubernetes }) {
+async function play({ name, binary, look, flows: hasFlows, url, prefixed, big, storm, clustered, kubernetes }) {
   const tests = LOOKS[look].javaScriptEnabled === false ? unscripted : hasFlows ? scripted : looks;
   const where = (title) => `${name} ${look}: ${title}`;
   const chosen = Object.entries(tests).filter(([title]) => wanted.test(where(title)));
@@ -78,6 +80,7 @@ async function play({ name, look, flows: hasFlows, url, prefixed, big, storm, cl
   ).json();
   const world = {
     name,
+    binary,
     look,
     url,
     prefixed,

@@ -116,6 +116,8 @@ export const storms = {
     if (browser.look.javaScriptEnabled === false) await follow(page, `${FIRST} >> [data-more]`);
     await follow(page, `${FIRST} >> .labels a:text-is('cluster=prod-eu')`);
     assert.equal(await page.locator("li.row").count(), 3);
+    assert.ok((await overview(page)).includes("KubePodNotReady 722"), "few rows can stand for many alerts");
+    await page.goto(storm + "/?filter=alertname=NodeDown");
     assert.deepEqual(await overview(page), [], "a short list has no overview");
     await page.goto(storm + "/?state=silenced");
     assert.deepEqual(await overview(page), []);

@@ -123,6 +123,7 @@ fn both_servers_pass_the_browser_tests() {
             };
             servers.push(json!({
                 "name": name,
+                "binary": built_program(name),
                 "look": variant,
                 "flows": has_flows || plays_all,
                 "url": url,
