@@ -29,7 +29,10 @@ const SAMPLE_ALERTS: RangeInclusive<usize> = 64..=400;
 const SAMPLE_BYTES: usize = 80_000;
 
 /// The maximum number of label values that are counted because part of the sample has them.
-const CANDIDATES_MAX: usize = VALUES_MAX + 2;
+const CANDIDATES_MAX: usize = 24;
+
+/// The number of clearly frequent values among those, after which no further one is counted.
+const CLEAR_CANDIDATES_MAX: usize = VALUES_MAX + 2;
 
 /// The maximum number of label values that are counted although the whole sample has them. Most of
 /// those are on every alert, and are not shown.
@@ -186,7 +189,16 @@ fn candidates<'a>(alerts: &[&'a Entry]) -> Vec<Count<'a>> {
     let is_frequent = |count: &Count<'_>| 3 * count.alerts * RAREST_SHARE >= sampled;
     tally.counts.retain(|count| count.name != ALERT_NAME && is_frequent(count));
     let (common, others) = tally.counts.into_iter().partition(|count| count.alerts == sampled);
-    [top(common, COMMON_CANDIDATES_MAX), top(others, CANDIDATES_MAX)].concat()
+    let (mut chosen, mut clear) = (top(common, COMMON_CANDIDATES_MAX), 0);
+    for count in top(others, CANDIDATES_MAX) {
+        chosen.push(count);
+        // A value near the required share may turn out to be too rare.
+        clear += usize::from(2 * count.alerts * RAREST_SHARE >= 3 * sampled);
+        if clear == CLEAR_CANDIDATES_MAX {
+            break;
+        }
+    }
+    chosen
 }
 
 /// Returns the `max` labels of the highest rank, in order.
