@@ -210,13 +210,13 @@ async function mine() {
 }
 
 // Tests a receiver and the channel of its person on call, and shows the result of each integration, failures first.
-async function test(_button, receiver) {
-  // The shift may have changed since the page loaded.
-  const button = one(`[data-test="${CSS.escape(receiver)}"]`, await page(location.href, "#main"));
-  const senders = JSON.parse(button?.dataset.senders ?? "[]");
-  if (!senders.length) throw new Error("The receiver no longer has an integration to test");
+async function test(button, receiver) {
+  const senders = JSON.parse(button.dataset.senders);
   if (!(await ask(`Send a test alert to ${senders.join(" and ")}? It may page somebody.`, "Send"))) return;
   notice(`Testing ${receiver}…`);
+  await refresh(true);
+  if (one(`[data-test="${CSS.escape(receiver)}"]`)?.dataset.senders !== button.dataset.senders)
+    throw new Error("The receiver or its person on call has changed. Check it, and try again");
   const [failed, delivered] = [[], []];
   for (const sender of senders) {
     const results = await json("POST", `/api/v2/receivers/test?${new URLSearchParams({ receiver: sender })}`).catch(
