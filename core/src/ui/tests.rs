@@ -277,10 +277,10 @@ fn the_overview_counts_each_alert_of_the_tab_once() {
 fn the_overview_of_one_row_counts_exactly_among_many_uneven_labels() {
     let own = |n: usize| {
         // More constant labels than are counted, some of them missing, around the frequent value.
-        let constant = (0..90).filter(move |i| n % 7 != 0 || i % 40 != n % 40);
+        let constant = (0..90).filter(move |i| !n.is_multiple_of(7) || i % 40 != n % 40);
         let mut pairs = Vec::from_iter(constant.map(|i| (alloc::format!("l{i:02}"), "x".into())));
         pairs.push(("host".into(), alloc::format!("h{n}")));
-        pairs.extend((n % 3 != 0).then(|| ("zone".into(), String::from("a"))));
+        pairs.extend((!n.is_multiple_of(3)).then(|| ("zone".into(), String::from("a"))));
         pairs
     };
     let all = Vec::from_iter((0..300).map(own));
