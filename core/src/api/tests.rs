@@ -165,7 +165,7 @@ fn posts_are_refused_with_alertmanagers_bodies() {
 fn assets_are_resent_only_if_changed() {
     let asset = crate::ui::asset("app.js").expect("it is there");
     let whole = page::asset(asset);
-    assert!(whole.status == 200 && whole.body.starts_with(b"//"));
+    assert!(whole.status == 200 && whole.body.starts_with(b"const root"));
     let tag = value(&whole, "ETag").expect("it has one");
     let ask = |tag: &str| {
         let headers = [("If-None-Match", tag)];
