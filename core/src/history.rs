@@ -31,6 +31,7 @@ mod recent;
 mod replay_input;
 pub(crate) mod script;
 mod search;
+mod silences;
 mod stored;
 mod write;
 
@@ -56,6 +57,7 @@ pub use self::{
     replay_input::{Delivery, Outage, ReplayInput, Step, TimedStep},
     script::replay_input,
     search::{Episode, KINDS},
+    stored::files_until,
     write::{NotificationFields, Writer},
 };
 #[doc(hidden)]

@@ -10,7 +10,7 @@ use super::{params::Params, response::Response};
 use crate::{
     history::{
         self, Episode, Event, EventKind, FileSpan, HistoryFilter, KINDS, RecordedHistory,
-        StoredHistory, bundle, episode_json, gaps_json,
+        StoredHistory, bundle, episode_json, files_until, gaps_json,
         on_call::{
             ACKNOWLEDGEMENT_KIND, AnyEvent, COVERAGE_KIND, ESCALATION_KIND, IGNORED_REPLY_KIND,
             OVERRIDE_KIND,
@@ -144,7 +144,7 @@ fn event_bytes_min(history: &RecordedHistory, event: &AnyEvent) -> usize {
 /// or as much of it as fits, newest first, since most queries need only the last few.
 fn events(json: &mut Json, stored: &StoredHistory, mut left: HistoryFilter, until: Timestamp) {
     let (mut list, mut spans, mut unread) = (List::default(), Vec::new(), Vec::new());
-    let (mut files, mut end) = (&*stored.files, usize::MAX);
+    let (mut files, mut end) = (files_until(&stored.files, left.until), usize::MAX);
     let mut skip = core::mem::take(&mut left.skip);
     left.limit = left.limit.saturating_add(skip);
     let mut is_all = true;

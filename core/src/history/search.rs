@@ -1,10 +1,7 @@
 //! Searches history for the events and firing episodes that a query selects.
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    string::String,
-    vec::Vec,
-};
+use alloc::{collections::BTreeSet, string::String, vec::Vec};
+use core::cell::LazyCell;
 
 use super::{
     format::{Lifecycle, Resolution},
@@ -110,6 +107,7 @@ impl RecordedHistory {
         let is_about_alerts = query.is_about_some() || query.receiver.is_some();
         let is_kind =
             |kind: &str| query.kinds.is_empty() || query.kinds.iter().any(|it| it == kind);
+        let matching = LazyCell::new(|| self.silences_matching(&selected));
         let is_wanted = |event: &&Event| {
             (since..=until).contains(&event.at)
                 && is_kind(event.what.kind())
@@ -130,9 +128,7 @@ impl RecordedHistory {
                         !is_about_alerts && contains_words(&silence.comment, &query.words)
                             || !query.matchers.is_empty()
                                 && query.receiver.is_none()
-                                && self.alerts.iter().zip(&selected).any(
-                                    |((labels, _), selected)| *selected && silence.matches(labels),
-                                )
+                                && matching[position as usize]
                     }
                     EventKind::Config(..) | EventKind::Member(..) | EventKind::Run(..) => {
                         !event.is_restated && !is_about_alerts && query.words.is_empty()
@@ -282,26 +278,5 @@ impl RecordedHistory {
             }
         }
         all
-    }
-
-    /// Adds the silences that muted each episode.
-    fn add_silences(&self, problems: &mut [Episode]) {
-        // Only the last version of each silence counts.
-        let mut last: BTreeMap<&str, u32> = BTreeMap::new();
-        for (position, silence) in self.silences.iter().enumerate() {
-            last.insert(&silence.id.0, position as u32);
-        }
-        for episode in problems {
-            let (labels, _) = &self.alerts[episode.alert as usize];
-            let until = episode.ended_at.unwrap_or(i64::MAX);
-            let muted = last.values().copied().filter(|position| {
-                let silence = &self.silences[*position as usize];
-                silence.starts_at < silence.ends_at
-                    && silence.starts_at.as_micros() < until
-                    && silence.ends_at.as_micros() > episode.starts_at
-                    && silence.matches(labels)
-            });
-            episode.silences = muted.collect();
-        }
     }
 }

@@ -56,15 +56,13 @@ impl StoredHistory {
 
     /// As [`read`](Self::read), without the files that ended before a time.
     pub(crate) fn read_since(&self, since: Timestamp, query: &HistoryFilter) -> RecordedHistory {
-        let until = HistoryFilter { until: Some(since), ..HistoryFilter::default() };
-        self.read_last(self.files.len() - last_of_period(&self.files, &until).unwrap_or(0), query)
+        let first = last_of_period(&self.files, Some(since)).unwrap_or(0);
+        self.read_last(self.files.len() - first, query)
     }
 
     /// As [`read`](Self::read), from the last `count` files.
     pub(crate) fn read_last(&self, count: usize, query: &HistoryFilter) -> RecordedHistory {
-        let mut files = &self.files[self.files.len().saturating_sub(count)..];
-        // The first later file shows whether there is a gap before it.
-        files = &files[..files.len().min(last_of_period(files, query).map_or(1, |it| it + 2))];
+        let files = files_until(&self.files[self.files.len().saturating_sub(count)..], query.until);
         let (mut history, _) = self.read_before(files, usize::MAX, query);
         history.problems.extend(history.loaded_since().map(Self::describe_cut));
         history
@@ -92,7 +90,7 @@ impl StoredHistory {
             };
             if end == usize::MAX {
                 // An empty window finds the end of the period, which may be anywhere in its file.
-                let last = size(&files[..last_of_period(files, query).unwrap_or(0)]) + 1;
+                let last = size(&files[..last_of_period(files, query.until).unwrap_or(0)]) + 1;
                 let (Some(_), reached) = load(last..last) else { break };
                 end = reached;
             }
@@ -123,11 +121,18 @@ impl StoredHistory {
     }
 }
 
-/// Returns the index of the last file that began by the end of a query's period.
-fn last_of_period(files: &[LazyFile], query: &HistoryFilter) -> Option<usize> {
+/// Returns the files of a period that ends at `until`, and the next one, which shows whether there
+/// is a gap before it.
+pub fn files_until(files: &[LazyFile], until: Option<Timestamp>) -> &[LazyFile] {
+    &files[..files.len().min(last_of_period(files, until).map_or(1, |last| last + 2))]
+}
+
+/// Returns the index of the last file that began by the end of a period.
+fn last_of_period(files: &[LazyFile], until: Option<Timestamp>) -> Option<usize> {
+    let until = until.map_or(i64::MAX, Timestamp::as_micros);
     files.iter().rposition(|file| {
         let mut head = [0; HEADER];
-        file.read_at(0, &mut head).is_err() || !began(&head).is_ok_and(|at| at > query.span().1)
+        file.read_at(0, &mut head).is_err() || !began(&head).is_ok_and(|at| at > until)
     })
 }
 

@@ -1,6 +1,6 @@
 //! The page of one firing in history, and its text for a postmortem.
 
-use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
+use alloc::{borrow::ToOwned as _, collections::BTreeSet, format, string::String, vec::Vec};
 use core::time::Duration;
 
 use maud::{Markup, html};
@@ -131,9 +131,9 @@ impl Firing<'_> {
         steps.extend(records.steps().into_iter().filter(is_relevant));
         let silences = self.episode.silences.iter().map(|it| &history.silences[*it as usize]);
         // The silences from before the firing are in no record of its period.
-        let earlier = silences.filter(|it| {
-            history.silences.iter().any(|old| old.id == it.id && old.updated_at < from)
-        });
+        let older = history.silences.iter().filter(|version| version.updated_at < from);
+        let older = BTreeSet::from_iter(older.map(|version| &version.id));
+        let earlier = silences.filter(|silence| older.contains(&silence.id));
         steps.extend(earlier.map(|it| records.silenced(it.starts_at.max(start), it)));
         steps.extend(records.gaps(start, end));
         steps.sort_by_key(|it| it.at);

@@ -8,11 +8,12 @@ use std::{collections::BTreeSet, fs, io::Write as _, path::Path, time::Duration}
 
 use campana_core::{
     history::{
-        Gap, GapCause, HistoryFilter, Mute, MuteSource, RecordedHistory, audit::AuditRecord,
-        bundle, on_call::AnyEvent,
+        Gap, HEADER, HistoryFilter, Mute, MuteSource, RecordedHistory, audit::AuditRecord, bundle,
+        files_until, on_call::AnyEvent,
     },
     label::Regex,
     on_call::parse_printed_time,
+    persist::LazyFile,
     simulation::compare::REPLAY_TOLERANCE,
     simulation::{compare::verify, excerpt::excerpt, past::repeat},
     time::{Stamp, Timestamp, duration},
@@ -51,20 +52,23 @@ pub(crate) fn time_flag(session: &Session, flag: &str) -> Result<Option<Timestam
     Ok(Some(now() - span))
 }
 
-/// Returns the history files from `since` on, from `--history` or from the server.
-fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, Failure> {
+/// Returns the history files of a period, from `--history` or from the server.
+fn files(
+    session: &Session,
+    since: Timestamp,
+    until: Option<Timestamp>,
+) -> Result<Vec<(String, Vec<u8>)>, Failure> {
     let Some(path) = session.optional("history") else {
         let mut query = Query::default();
         query.push("since", &ApiTime(Stamp::utc(since)).text());
         let bytes = Client::new(session)?.download(&format!("/history/files{query}"))?;
-        return bundle::unpack(&bytes)
-            .map_err(|e| format!("cannot read the server's history: {e}"));
+        return unpack(&bytes, until).map_err(|e| format!("cannot read the server's history: {e}"));
     };
     let directory = Path::new(path);
     let files = if directory.is_dir() {
-        history::read(directory, since).map_err(|e| format!("{path}: {e}"))?
+        history::read(directory, since, until).map_err(|e| format!("{path}: {e}"))?
     } else {
-        bundle::unpack(&source::read(path)?).map_err(|e| format!("{path}: {e}"))?
+        unpack(&source::read(path)?, until).map_err(|e| format!("{path}: {e}"))?
     };
     if files.is_empty() {
         return Err(format!(
@@ -74,41 +78,36 @@ fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
     Ok(files)
 }
 
-/// Reads history, and warns about the parts that cannot be read.
+/// Returns the files of an archive, without those after a period that ends at `until`.
+fn unpack(archive: &[u8], until: Option<Timestamp>) -> Result<Vec<(String, Vec<u8>)>, Failure> {
+    let mut files = bundle::unpack(archive)?;
+    let header = |(name, bytes): &(String, Vec<u8>)| {
+        LazyFile::in_memory((name.clone(), bytes.iter().take(HEADER).copied().collect()))
+    };
+    files.truncate(files_until(&Vec::from_iter(files.iter().map(header)), until).len());
+    Ok(files)
+}
+
+/// Reads history up to its end, and warns about the parts that cannot be read.
 pub(crate) fn read_history(
     session: &Session,
     since: Timestamp,
 ) -> Result<RecordedHistory, Failure> {
-    Ok(checked(session, RecordedHistory::read(files(session, since)?)))
+    read_period(session, since, None)
 }
 
-/// As [`read_history`], from the start of the selected alerts on. A mute is recorded when it
-/// begins, which may be in an earlier file than those of the period.
-fn read_firings(session: &Session, query: &HistoryFilter) -> Result<RecordedHistory, Failure> {
-    let mut history = RecordedHistory::read(files(session, query.since)?);
-    if query.is_about_some() {
-        let firings = history.problems(&HistoryFilter { receiver: None, ..query.clone() });
-        let first = firings.iter().map(|episode| Timestamp::from_micros(episode.starts_at)).min();
-        // An alert without a start of its own seems to begin with the file that restates it.
-        let first =
-            first.map(|at| if history.begins_at() == Some(at) { Timestamp::EPOCH } else { at });
-        let lacks_files = |first: &Timestamp| {
-            history.gaps(*first, query.since).iter().any(|gap| gap.cause == GapCause::Deleted)
-        };
-        if let Some(first) = first.filter(lacks_files) {
-            drop(history);
-            history = RecordedHistory::read(files(session, first)?);
-        }
-    }
-    Ok(checked(session, history))
-}
-
-fn checked(session: &Session, mut history: RecordedHistory) -> RecordedHistory {
+/// As [`read_history`], without the files that began after a period.
+pub(crate) fn read_period(
+    session: &Session,
+    since: Timestamp,
+    until: Option<Timestamp>,
+) -> Result<RecordedHistory, Failure> {
+    let mut history = RecordedHistory::read(files(session, since, until)?);
     if session.optional("history").is_some() {
         history.end_at_last_record();
     }
     history.problems.iter().for_each(|problem| session.warn(problem));
-    history
+    Ok(history)
 }
 
 /// Builds the history query from the flags and arguments.
@@ -199,7 +198,7 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
         return export(session);
     }
     let query = query(session)?;
-    let history = read_firings(session, &query)?;
+    let history = read_period(session, query.since, query.until)?;
     let gaps = gaps(&history, query.since, query.until);
     let entries = entries(session, &history, &query)?;
     let mutes = match session.optional("user") {
@@ -216,7 +215,7 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
 /// Writes the events as lines of JSON, and the gaps as warnings.
 pub(crate) fn export(session: &Session) -> Result<(), Failure> {
     let query = query(session)?;
-    let history = read_history(session, query.since)?;
+    let history = read_period(session, query.since, query.until)?;
     gaps(&history, query.since, query.until).iter().for_each(|gap| session.warn(gap.describe()));
     if let Some(pattern) = &query.receiver {
         let names =

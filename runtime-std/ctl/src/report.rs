@@ -11,7 +11,7 @@ use campana_host::zone;
 
 use crate::{
     client::{Client, Query},
-    history::{SHOWN_MAX, read_history, time_flag},
+    history::{SHOWN_MAX, read_period, time_flag},
     session::{Failure, OutputFormat, Session, now, print},
     tabs::align,
     whoami::is_restricted,
@@ -35,7 +35,7 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
             return print(&from_server(session, &client, (since, until), &zone)?);
         }
     }
-    let history = read_history(session, needed_since(since, until))?;
+    let history = read_period(session, needed_since(since, until), Some(until))?;
     let config = config_at(&history, until)?;
     let report = Report::new(&history, (since, until), &Clock::Zone(zone), config.as_ref());
     if !report.is_covered() {

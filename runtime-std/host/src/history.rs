@@ -7,7 +7,7 @@ use std::{
 };
 
 use campana_core::{
-    history::{HEADER, file_name, identify_file, number_of},
+    history::{HEADER, file_name, files_until, identify_file, number_of},
     persist::{HistoryFile, LazyFile},
     time::Timestamp,
 };
@@ -36,12 +36,16 @@ pub fn list(directory: &Path) -> io::Result<Vec<HistoryFile>> {
     Ok(found)
 }
 
-/// Reads the files with events from `since` on. A file that is removed meanwhile is skipped.
-pub fn read(directory: &Path, since: Timestamp) -> io::Result<Vec<(String, Vec<u8>)>> {
+/// Reads the files of a period. A file that is removed meanwhile is skipped.
+pub fn read(
+    directory: &Path,
+    since: Timestamp,
+    until: Option<Timestamp>,
+) -> io::Result<Vec<(String, Vec<u8>)>> {
     let mut read = Vec::new();
-    for LazyFile { name, .. } in open(directory, since)? {
-        match fs::read(directory.join(&name)) {
-            Ok(bytes) => read.push((name, bytes)),
+    for LazyFile { name, .. } in files_until(&open(directory, since)?, until) {
+        match fs::read(directory.join(name)) {
+            Ok(bytes) => read.push((name.clone(), bytes)),
             Err(e) if e.kind() == io::ErrorKind::NotFound => {}
             Err(e) => return Err(e),
         }

@@ -29,11 +29,11 @@ pub(super) fn write(
     gaps: &[Gap],
     layout: &str,
 ) -> String {
-    let mut first_versions = BTreeMap::new();
+    let mut versions = BTreeMap::<_, Vec<u32>>::new();
     for (index, silence) in (0..).zip(&history.silences) {
-        first_versions.entry(&*silence.id.0).or_insert(index);
+        versions.entry(&*silence.id.0).or_default().push(index);
     }
-    let timeline = Timeline { history, query, layout, first_versions };
+    let timeline = Timeline { history, query, layout, versions };
     let mut notes = Vec::from_iter(mutes.recorded.iter().map(|mute| {
         let (verb, cause) = timeline.mute(&mute.source, mute.at);
         let text = format!("{} {cause}", timeline.alert(mute.alert));
@@ -102,8 +102,8 @@ struct Timeline<'a> {
     history: &'a RecordedHistory,
     query: &'a HistoryFilter,
     layout: &'a str,
-    /// The index of the first version of each silence, by its id.
-    first_versions: BTreeMap<&'a str, u32>,
+    /// The indexes of the versions of each silence, ascending, by its id.
+    versions: BTreeMap<&'a str, Vec<u32>>,
 }
 
 impl Timeline<'_> {
@@ -129,11 +129,11 @@ impl Timeline<'_> {
             MuteSource::Silence(index) => {
                 let silence = &self.history.silences[*index as usize];
                 // Somebody else may have edited the silence since.
-                let first = self.first_versions[&*silence.id.0] as usize;
-                let version = self.history.silences[first..=*index as usize]
-                    .iter()
-                    .rfind(|version| version.id == silence.id && version.updated_at <= at)
-                    .unwrap_or(&self.history.silences[first]);
+                let indexes = &self.versions[&*silence.id.0];
+                let version_at = |index: &u32| &self.history.silences[*index as usize];
+                let version = (indexes.iter().map(version_at))
+                    .rfind(|version| version.updated_at <= at)
+                    .unwrap_or_else(|| version_at(&indexes[0]));
                 let byline = byline(&version.created_by, &version.comment);
                 let until = self.time(silence.ends_at);
                 ("silenced", format!("until {until} {byline} (silence {})", silence.id))
@@ -282,7 +282,7 @@ impl Timeline<'_> {
         if silence.ends_at <= silence.updated_at {
             return format!("expired: {matchers}, created {byline}");
         }
-        let verb = if self.first_versions[&*silence.id.0] == index { "created" } else { "changed" };
+        let verb = if self.versions[&*silence.id.0][0] == index { "created" } else { "changed" };
         format!("{verb}: {matchers} until {} {byline}", self.time(silence.ends_at))
     }
 }
