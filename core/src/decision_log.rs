@@ -66,6 +66,13 @@ pub enum DecisionKind {
         /// The reason.
         reason: SkipReason,
     },
+    /// A notification is due, and has to wait.
+    Waiting {
+        /// The integration.
+        integration: IntegrationId,
+        /// The reason.
+        reason: &'static str,
+    },
     /// An attempt failed and will be retried.
     Retried {
         /// The integration.
@@ -96,6 +103,7 @@ impl DecisionKind {
             Self::Flushed { .. } => None,
             Self::Told { integration, .. }
             | Self::Skipped { integration, .. }
+            | Self::Waiting { integration, .. }
             | Self::Retried { integration, .. }
             | Self::Delivered { integration, .. }
             | Self::Failed { integration, .. } => Some(*integration),
@@ -108,6 +116,7 @@ impl DecisionKind {
             Self::Flushed { .. } => "flushed",
             Self::Told { .. } => "decided",
             Self::Skipped { .. } => "skipped",
+            Self::Waiting { .. } => "waiting",
             Self::Retried { .. } => "retried",
             Self::Delivered { .. } => "delivered",
             Self::Failed { .. } => "failed",
@@ -123,7 +132,7 @@ impl DecisionKind {
             Self::Flushed { alerts, left } => {
                 alloc::format!("{alerts} alerts, {} of them muted", alerts - left)
             }
-            Self::Told { reason, .. } => (*reason).into(),
+            Self::Told { reason, .. } | Self::Waiting { reason, .. } => (*reason).into(),
             Self::Skipped { reason, .. } => alloc::format!("{reason}"),
             Self::Retried { error, .. } | Self::Failed { error, .. } => error.clone(),
             Self::Delivered { attempts: 0, .. } => "without a request of its own".into(),
@@ -133,25 +142,14 @@ impl DecisionKind {
     }
 }
 
-/// The decision log: the latest decisions, oldest first, each with its note. A clone
-/// shares them until either side writes.
+/// The decision log: the latest decisions, oldest first. A clone shares them until either side
+/// writes.
 #[derive(Clone, Debug, Default)]
 pub struct DecisionLog {
-    records: Arc<VecDeque<(Record, Option<Note>)>>,
+    records: Arc<VecDeque<Record>>,
     /// Set in views only. It is here because `View`, which library users construct, cannot gain a
     /// field.
     pub(crate) outlook: Outlook,
-}
-
-/// A property of a decision that the released [`DecisionKind`] and [`SkipReason`] cannot express.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Note {
-    /// The record is that of a wait, and only carries the integration and the reason.
-    Wait,
-    /// No repeat is sent, because all firing alerts are acknowledged.
-    Acknowledged,
-    /// No repeat is sent, because no step to the receiver is due for an unacknowledged alert.
-    StepNotDue,
 }
 
 /// The state that forecasts and history queries need besides the public fields of a view.
@@ -172,46 +170,16 @@ pub(crate) struct Outlook {
 
 impl DecisionLog {
     /// Adds a decision, and drops the oldest one if the log is full.
-    pub fn note(&mut self, record: Record) {
-        self.push(record, None);
-    }
-
-    /// Adds a decision with a note.
-    pub(crate) fn push(&mut self, record: Record, note: Option<Note>) {
+    pub(crate) fn push(&mut self, record: Record) {
         let records = Arc::make_mut(&mut self.records);
         if records.len() >= DECISION_LOG_RECORDS_MAX {
             records.pop_front();
         }
-        records.push_back((record, note));
+        records.push_back(record);
     }
 
-    /// Returns the latest decisions about groups with one of the keys, newest first, at most `max`.
-    pub fn about(&self, keys: &[&str], max: usize) -> Vec<&Record> {
-        let all = self.with_waits(|key| keys.contains(&key));
-        all.filter(|(_, word, _)| *word != WAITING).map(|(record, ..)| record).take(max).collect()
-    }
-
-    /// Returns the decisions and waits of the selected groups, newest first, each with its name and
-    /// its details.
-    pub(crate) fn with_waits(
-        &self,
-        is_selected: impl Fn(&str) -> bool,
-    ) -> impl Iterator<Item = (&Record, &'static str, String)> {
-        let selected =
-            self.records.iter().rev().filter(move |(record, _)| is_selected(&record.group_key));
-        selected.map(|(record, note)| {
-            let word = if *note == Some(Note::Wait) { WAITING } else { record.what.word() };
-            let detail = match note {
-                Some(Note::Acknowledged) => "all firing alerts are acknowledged".into(),
-                Some(Note::StepNotDue) => {
-                    "the escalation step to this receiver is not due yet".into()
-                }
-                Some(Note::Wait) | None => record.what.detail(),
-            };
-            (record, word, detail)
-        })
+    /// Returns the decisions, newest first.
+    pub fn latest(&self) -> impl Iterator<Item = &Record> {
+        self.records.iter().rev()
     }
 }
-
-/// The name of the record for a notification that is due and has to wait.
-pub(crate) const WAITING: &str = "waiting";

@@ -60,7 +60,6 @@ use super::context::Context;
 use crate::{
     cli::Settings,
     config::Config,
-    decision_log::Note,
     delivery::{Basis, Deliveries, Effect, End, Failure, Finished, Ids, Progress, Role},
     id::{AlertId, CallId, DeliveryId, WorkId},
     nflog::{Decision, Key},
@@ -373,11 +372,6 @@ impl Notifier {
     /// Returns whether the next notification under a key is part of a summary.
     pub(super) fn is_summarized(&self, key: &Key) -> bool {
         self.open.get(key).is_some_and(|open| open.admission == Admission::Summarized)
-    }
-
-    /// Returns why none of the firing alerts of an open delivery causes a repeat, if that is so.
-    pub(super) fn no_repeat(&self, id: DeliveryId) -> Option<Note> {
-        self.open.get(&self.deliveries.plan(id)?.log_key)?.no_repeat
     }
 
     /// Returns whether the delivery that has just finished under a key had an escalation step.

@@ -31,7 +31,7 @@ use crate::{
     cli::Settings,
     client::{Exchange, HttpResponse, SendError},
     config::{self, Config},
-    decision_log::{DecisionKind, DecisionLog, Note, Record},
+    decision_log::{DecisionKind, DecisionLog, Record},
     delivery::{Deliveries, DeliveryPurpose, End, Finished},
     digest_key::is_digest,
     event::{Event, Level, Part, SilenceChange},
@@ -507,10 +507,8 @@ impl Observers {
             }
             Observation::Delayed(id, wait) => {
                 let Some(plan) = cx.deliveries.plan(*id) else { return };
-                let kind = DecisionKind::Retried {
-                    integration: integration_id(&plan.integration),
-                    error: wait.as_str().into(),
-                };
+                let integration = integration_id(&plan.integration);
+                let kind = DecisionKind::Waiting { integration, reason: wait.as_str() };
                 (&plan.notification.group_key, &plan.notification.receiver, kind)
             }
             Observation::Undelivered(undelivered) => {
@@ -524,7 +522,7 @@ impl Observers {
                     let receiver = undelivered.key.receiver.clone();
                     let record =
                         Record { at: cx.now.wall, group_key, receiver, what: kind.clone() };
-                    self.decisions.push(record, None);
+                    self.decisions.push(record);
                 }
                 (&undelivered.key.group_key, &undelivered.key.receiver, kind)
             }
@@ -561,17 +559,7 @@ impl Observers {
         };
         let group_key = group_key.clone();
         let receiver = receiver.clone();
-        let at = cx.now.wall;
-        let note = match observation {
-            Observation::Delayed(..) => Some(Note::Wait),
-            Observation::Decided(id, nflog::Decision::Skip(SkipReason::RepeatNotDue { .. }))
-                if super::on_call::is_in_use(cx.records, cx.config) =>
-            {
-                cx.notifier.no_repeat(*id)
-            }
-            _ => None,
-        };
-        self.decisions.push(Record { at, group_key, receiver, what: kind }, note);
+        self.decisions.push(Record { at: cx.now.wall, group_key, receiver, what: kind });
     }
 }
 

@@ -25,6 +25,24 @@ pub enum SkipReason {
         /// A flush later than this repeats it.
         due_at: Timestamp,
     },
+    /// A repeat is due, but the receiver is above its `limit`.
+    RepeatLimited,
+    /// A repeat is due, but the firing alerts may have resolved without this member's knowledge.
+    RepeatUnconfirmed,
+    /// All firing alerts are acknowledged.
+    Acknowledged,
+    /// No step to the receiver is due for an unacknowledged alert.
+    StepNotDue,
+    /// The receiver's shift, or its duty as a fallback, has ended.
+    OffDuty,
+    /// Every alert of the group is muted, or left out for this receiver.
+    NoAlertLeft,
+    /// The warm-up holds it back. The group flushes again when that ends.
+    WarmUp,
+    /// A summary has lost all of its notifications while it waited.
+    EmptySummary,
+    /// A notice is out of date, or a peer has sent it.
+    ObsoleteNotice,
 }
 
 impl fmt::Display for SkipReason {
@@ -35,6 +53,17 @@ impl fmt::Display for SkipReason {
             Self::Reconfigured => "a reload changed the integration; the next flush notifies it",
             Self::AlreadyResolved => "the resolved notification was already sent",
             Self::RepeatNotDue { .. } => "nothing changed and repeat_interval has not elapsed",
+            Self::RepeatLimited => "a repeat is due, but the receiver's limit postpones it",
+            Self::RepeatUnconfirmed => {
+                "a repeat is due, but no sender or peer has confirmed that the alerts still fire"
+            }
+            Self::Acknowledged => "all firing alerts are acknowledged",
+            Self::StepNotDue => "the escalation step to this receiver is not due yet",
+            Self::OffDuty => "this receiver's shift, or its duty as a fallback, has ended",
+            Self::NoAlertLeft => "every alert is muted, or left out for this receiver",
+            Self::WarmUp => "the warm-up is not over",
+            Self::EmptySummary => "no notification is left for the summary",
+            Self::ObsoleteNotice => "the notice is no longer needed",
         })
     }
 }

@@ -78,7 +78,10 @@ pub(super) fn compare_tallies(
     }
     comparison.alerts = episodes.len();
     let (mut inhibitors, mut inhibited) = (Inhibitors::new(tallies[1], &new.inhibit_rules), 0);
-    for ((ByBytes(labels), starts_at), sides) in episodes {
+    for ((ByBytes(labels), posted_start), sides) in episodes {
+        // An alert that is posted with only an end has that as its start.
+        let seen = sides.iter().flatten().map(|episode| episode.seen_at);
+        let starts_at = seen.fold(posted_start, i64::min);
         let received = |times: fn(&Episode) -> &[(usize, i64)]| -> [Received<'_>; 2] {
             [0, 1].map(|side| {
                 let times = sides[side].into_iter().flat_map(times);

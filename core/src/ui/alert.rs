@@ -19,7 +19,7 @@ use super::{
     firing,
     formatting::{
         ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, and, brief, equals, external_link, is_link, linked,
-        long, muting_intervals, severity_of, short,
+        long, muting_intervals, plural, severity_of, short,
     },
     layout::{self, Head, Tab, icon, severity_icon},
     maintenance,
@@ -33,13 +33,14 @@ use super::{
 };
 use crate::{
     access::Permission,
-    alert::Entry,
-    decision_log::WAITING,
+    alert::{self, Entry},
+    decision_log::DecisionKind,
     group::Group,
     health::IntegrationKey,
     history::{HistoryFilter, RecordedHistory, StoredHistory},
     id::AlertId,
     label::Labels,
+    nflog::SkipReason,
     on_call::Duty,
     route::{GroupBy, Route},
     template::subject_of,
@@ -93,14 +94,15 @@ fn current_alert(
     let id = cx.view.alert_by_print(&fingerprint).map_or(AlertId(0), |found| found.0);
     let ack = Acknowledged::of(cx, &[id]);
     let forecast = cx.forecast.filter(|_| !why.groups.is_empty()).map(|simulate| simulate(id));
-    let steps = steps(cx, why, id, history, forecast.as_ref());
+    let since = firing_since(why.entry, history);
+    let steps = steps(cx, why, (id, since), history, forecast.as_ref());
     let main = html! {
         (crumbs(cx, &alert.labels))
         div.lead {
             h1 { bdi { (short(&title, ANNOTATION_TEXT_MAX)) } }
             p.verdict {
                 (severity_icon(severity_of(&alert.labels))) span {
-                    (status_line(cx, why, id, &ack))
+                    (status_line(cx, why, (id, since), &ack))
                 }
             }
             @if let Some(more)
@@ -113,7 +115,7 @@ fn current_alert(
             div {
                 section.card aria-labelledby="told" {
                     h2 #told { "Notifications" }
-                    (receiver_list(cx, why, id, forecast.as_ref()))
+                    (receiver_list(cx, why, (id, since), forecast.as_ref()))
                 }
                 section.card aria-labelledby="what" {
                     h2 #what { "Timeline" }
@@ -140,11 +142,21 @@ fn current_alert(
     layout::frame(cx, Head::new(Tab::Alerts, &short(&title, 80)), &main)
 }
 
+/// Returns when an alert began to fire. One that is posted with only an end has that as its start,
+/// so its real start is in history, or else at its last post.
+fn firing_since(entry: &Entry, history: Option<&RecordedHistory>) -> Timestamp {
+    let start = alert::firing::start(&entry.alert);
+    let history = history.filter(|_| start < entry.alert.starts_at.at);
+    let last = history.and_then(|history| history.episodes_of_one().pop());
+    let open = last.filter(|(episode, _)| episode.ended_at.is_none());
+    open.map_or(start, |(episode, _)| Timestamp::from_micros(episode.starts_at))
+}
+
 /// Summarizes the alert's status in a sentence.
 fn status_line(
     cx: Context<'_>,
     why: &Explanation<'_>,
-    id: AlertId,
+    (id, since): (AlertId, Timestamp),
     ack: &Acknowledged<'_>,
 ) -> Markup {
     let alert = &why.entry.alert;
@@ -155,14 +167,15 @@ fn status_line(
         "info" => "Info",
         _ => "No severity",
     };
-    let since = alert.starts_at.at;
     if alert.is_resolved(cx.now) {
         return html! {
             b { (name) } ", resolved at " (cx.time(alert.ends_at.at)) " after "
             (long(alert.ends_at.at.since(since))) "."
         };
     }
-    let silence = why.muting.silenced_by.first().and_then(|id| cx.view.silences.get(&id.0));
+    let silence = cx.view.last_silence(&why.muting);
+    let silences = why.muting.silenced_by.iter().filter_map(|id| cx.view.silences.get(&id.0));
+    let others = silences.count().saturating_sub(1);
     let source = why.muting.inhibited_by.and_then(|id| cx.view.alerts.get(id.0));
     let muted: BTreeSet<&String> = why.groups.iter().flat_map(|(_, muted)| muted).collect();
     let is_muted = !why.groups.is_empty() && why.groups.iter().all(|(_, muted)| !muted.is_empty());
@@ -173,7 +186,9 @@ fn status_line(
             "Silenced by " a href=(cx.link(&format!("/silences/{}", silence.id), &[])) {
                 bdi { (short(&silence.created_by, 60)) }
             }
-            " until " (cx.time(silence.ends_at)) ", so no notifications are sent. "
+            " until " (cx.time(silence.ends_at))
+            @if others > 0 { ", and by " (plural(others, "other silence")) }
+            ", so no notifications are sent. "
         }
         @if let Some(window) = maintenance::muting(cx, &why.muting) {
             (maintenance::clause(cx, window)) ", so no notifications are sent. "
@@ -272,7 +287,7 @@ fn coming_step(cx: Context<'_>, (id, entry): (AlertId, &Entry), receiver: &str) 
 fn receiver_list(
     cx: Context<'_>,
     why: &Explanation<'_>,
-    id: AlertId,
+    (id, since): (AlertId, Timestamp),
     forecast: Option<&Forecast>,
 ) -> Markup {
     let mut lines = Vec::new();
@@ -353,7 +368,7 @@ fn receiver_list(
         }
         ul.know {
             @for (receiver, duty, class, name, text) in &lines {
-                @let reasons = reasons(cx, (id, why.entry), receiver, duty.as_ref());
+                @let reasons = reasons(cx, why, (id, since), receiver, duty.as_ref());
                 li {
                     span class=(*class) {
                         (icon(name)) bdi { (people::name(receiver, duty.as_ref())) }
@@ -370,15 +385,23 @@ fn receiver_list(
 /// Says why a receiver gets an alert, unless simply by its route.
 fn reasons(
     cx: Context<'_>,
-    (id, entry): (AlertId, &Entry),
-    receiver: &str,
+    why: &Explanation<'_>,
+    (id, since): (AlertId, Timestamp),
+    receiver: &Arc<str>,
     duty: Option<&Duty>,
 ) -> Vec<String> {
+    let entry = why.entry;
     let steps = cx.view.steps_to(receiver, (id, entry), cx.now);
-    let step = steps.iter().rfind(|it| it.due_at <= cx.now).or(steps.first());
-    let mut all = Vec::from_iter(step.and_then(|it| people::step_reason(cx, entry, it)));
+    let step_reason = match steps.iter().rfind(|step| step.due_at <= cx.now) {
+        Some(step) => people::step_reason(cx, entry, step),
+        // An acknowledgement or a mute has started the count again, so these are future steps.
+        None => (cx.view.manual_escalation_to(why, receiver, since))
+            .map(|request| format!("escalated by {}", short(&request.created_by, 60)))
+            .or_else(|| people::step_reason(cx, entry, steps.first()?)),
+    };
+    let mut all = Vec::from_iter(step_reason);
     if let Some(duty) = duty {
-        all.extend(people::takeover(duty, entry.alert.starts_at.at, &|at| cx.clock(at)));
+        all.extend(people::takeover(duty, since, &|at| cx.clock(at)));
         all.extend(duty.selected_by.iter().map(|it| format!("selected by {}", short(it, 60))));
         all.extend(duty.person.iter().map(|_| format!("via {}", short(receiver, 60))));
     }
@@ -417,7 +440,7 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
 fn steps(
     cx: Context<'_>,
     why: &Explanation<'_>,
-    id: AlertId,
+    (id, since): (AlertId, Timestamp),
     history: Option<&RecordedHistory>,
     forecast: Option<&Forecast>,
 ) -> Vec<Step> {
@@ -426,7 +449,7 @@ fn steps(
         Some((group, receiver, notified::delivery_status(cx, (group, receiver), &[id])?))
     });
     let involved: Vec<_> = involved.collect();
-    for &(group, receiver, _) in &involved {
+    for &(group, receiver, _) in involved.iter().filter(|_| !why.muting.is_muted()) {
         for (integration, _) in cx.view.receiver_log(&group.key, receiver) {
             let slot = IntegrationKey { receiver: receiver.clone(), integration };
             if let Some(at) = cx.view.health.get(&slot).and_then(|health| health.paused(cx.now)) {
@@ -441,7 +464,7 @@ fn steps(
         if involved.iter().any(|(_, name, status)| **name == it.receiver && is_failing(status)) {
             let what = format!("{} is failing", it.receiver);
             let more = format!(", retrying since {}", cx.clock(it.since));
-            let at = it.since.max(why.entry.alert.starts_at.at);
+            let at = it.since.max(since);
             steps.push(Step {
                 class: "critical",
                 detail: Some(it.error),
@@ -453,11 +476,17 @@ fn steps(
     let known =
         history.map(|it| history_steps(cx, it, &why.entry.alert.labels)).unwrap_or_default();
     let mut seen = BTreeSet::new();
-    for (record, word, detail) in cx.view.decisions(why) {
+    for record in &why.records {
         let integration = record.what.integration();
         let is_latest = seen.insert((&record.group_key, &record.receiver, integration));
-        // History has the results but not the waits. Without it, a restart forgets all of these.
-        if known.is_empty() || is_latest && word == WAITING {
+        let is_delayed = matches!(
+            record.what,
+            DecisionKind::Waiting { .. }
+                | DecisionKind::Skipped { reason: SkipReason::RepeatLimited, .. }
+        );
+        // History has the results but not the delays. Without it, a restart forgets all of these.
+        if known.is_empty() || is_latest && is_delayed {
+            let word = record.what.word();
             let who = integration.map_or_else(String::new, |who| format!(" {who}"));
             let what = format!("{}{who}: {word}", record.receiver);
             let (icon, class) = match word {
@@ -465,16 +494,15 @@ fn steps(
                 "failed" | "retried" => ("bad", "critical"),
                 _ => ("other", ""),
             };
-            let more = format!(", {detail}");
+            let more = format!(", {}", record.what.detail());
             steps.push(Step { class, ..Step::new(record.at, icon, what, more) });
         }
     }
     if known.is_empty() {
-        let alert = &why.entry.alert;
-        steps.push(timeline::fired(alert.starts_at.at, &alert.labels));
+        steps.push(timeline::fired(since, &why.entry.alert.labels));
     }
     steps.extend(acknowledgement_steps(cx, why.entry));
-    let manual = cx.view.manual_escalations(why.entry, why.entry.alert.starts_at.at);
+    let manual = cx.view.manual_escalations(why.entry, since);
     steps.extend(manual.iter().rev().take(STEPS_MAX / 2).map(|it| timeline::escalated(it)));
     steps.extend(known);
     steps.sort_by_key(|step| (core::cmp::Reverse(step.at), step.class != "next"));

@@ -5,7 +5,7 @@ use alloc::{format, sync::Arc, vec::Vec};
 use maud::{Markup, html};
 
 use super::{conditions::chip_content, context::Context, formatting::short, layout::icon};
-use crate::{on_call::MaintenanceWindow, silence::State, view::Muting};
+use crate::{on_call::MaintenanceWindow, silence::State, time::Timestamp, view::Muting};
 
 /// Lists the windows that `is_shown` accepts. Without any, there is no section.
 pub(super) fn section(cx: Context<'_>, is_shown: impl Fn(&MaintenanceWindow) -> bool) -> Markup {
@@ -45,10 +45,16 @@ fn row(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
     } }
 }
 
-/// Returns the first window that mutes an alert.
+/// Returns the window that ends last among those that mute an alert.
 pub(super) fn muting<'a>(cx: Context<'a>, muting: &Muting) -> Option<&'a Arc<MaintenanceWindow>> {
     let windows = &cx.view.config.extensions().maintenance_windows;
-    muting.silenced_by.iter().find_map(|id| windows.by_id(id))
+    let intervals = &cx.view.config.intervals;
+    muting.silenced_by.iter().filter_map(|id| windows.by_id(id)).max_by_key(|window| {
+        // One in its grace period has already ended.
+        let active = window.occurrence(intervals, cx.now);
+        let active = active.filter(|_| window.is_active(intervals, cx.now));
+        active.map(|occurrence| occurrence.ends_at.unwrap_or(Timestamp::MAX))
+    })
 }
 
 /// Names an active window in a row of the alert list.

@@ -17,6 +17,7 @@ use crate::{
     nflog::{Notified, hashes::sorted},
     on_call::Duty,
     time::Timestamp,
+    view::Scratch,
 };
 
 /// A receiver's notification status for a problem. Receivers are listed in the order of the
@@ -191,8 +192,8 @@ fn examine(
     if entries.is_empty() {
         return None;
     }
-    let hashes: Vec<u64> =
-        alerts.iter().filter_map(|id| Some(view.alerts.get(id.0)?.nflog_hash)).collect();
+    let stored = || alerts.iter().filter_map(|id| view.alerts.get(id.0));
+    let hashes = Vec::from_iter(stored().map(|alert| alert.nflog_hash));
     let (mut last, mut fails, mut got) = (None, None, Vec::new());
     for (integration, entry) in entries {
         let known = got.len();
@@ -204,7 +205,16 @@ fn examine(
         }
         let slot = IntegrationKey { receiver: receiver.clone(), integration };
         if let Some(State::Fails { since, .. }) = view.health.get(&slot).map(|it| &it.state) {
-            fails = Some(*since);
+            // The failing notifications leave muted alerts out.
+            let mut scratch = Scratch::default();
+            let mut muting = view.mutings(cx.now, &mut scratch);
+            let mut lacking =
+                stored().filter(|alert| entry.is_none_or(|entry| !entry.fires(alert.nflog_hash)));
+            if view.muted_by(group, cx.now).is_empty()
+                && lacking.any(|alert| !muting(alert).is_muted())
+            {
+                fails = Some(*since);
+            }
         }
     }
     let is_step = *receiver != route.receiver

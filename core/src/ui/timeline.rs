@@ -1,10 +1,13 @@
 //! The timeline of an alert, from its records in history.
 
+mod outages;
+
 use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::ops::Range;
 
 use maud::{Markup, html};
 
+use self::outages::Outages;
 use super::{
     context::Context,
     formatting::{excerpt, plural, severity_of, short},
@@ -160,6 +163,7 @@ impl Records<'_> {
     fn events(&self) -> Vec<Step> {
         let (history, at) = (self.history, Timestamp::from_micros);
         let (mut steps, mut started_at) = (Vec::<Step>::new(), Timestamp::EPOCH);
+        let mut outages = Outages::default();
         for event in &history.events {
             let now = event.time();
             if let EventKind::Fires { starts_at, .. } = event.what {
@@ -178,6 +182,7 @@ impl Records<'_> {
                         && (!is_known || now == start) =>
                 {
                     steps.push(fired(started_at, self.labels));
+                    outages.begin_firing(now);
                 }
                 EventKind::Ends { alert, ended_at, how }
                     if self.is_it(alert) && how != Resolution::Again =>
@@ -189,15 +194,14 @@ impl Records<'_> {
                     steps.push(Step::new(at(ended_at), "ok", "Resolved".to_owned(), more));
                 }
                 EventKind::Told(index) => {
-                    let step = self.notification(now, &history.told[index as usize], started_at);
-                    // Consecutive failures are merged into one step.
-                    match (step, steps.last_mut()) {
-                        (Some(new), Some(last))
-                            if new.detail.is_some() && last.what == new.what =>
-                        {
-                            *last = Step { more: " repeatedly".to_owned(), ..new };
-                        }
-                        (step, _) => steps.extend(step),
+                    let sent = &history.told[index as usize];
+                    let mut alerts = history.notified_alerts(sent).iter();
+                    let Some(&(_, has_ended)) = alerts.find(|(alert, _)| self.is_it(*alert)) else {
+                        continue;
+                    };
+                    let attempts = outages.add(history, now, sent);
+                    if sent.error.is_empty() {
+                        steps.push(self.delivery(now, (sent, attempts), has_ended, started_at));
                     }
                 }
                 EventKind::Silence(index, false) => {
@@ -209,43 +213,39 @@ impl Records<'_> {
                 _ => {}
             }
         }
+        steps.extend(outages.into_steps(self));
         steps
     }
 
-    fn notification(
+    /// Returns the name of a notification's recipient and, for a person, the words for the channel.
+    fn recipient(&self, sent: &NotificationRecord) -> (String, String) {
+        let (receiver, duty) = (self.history.text(sent.receiver), self.history.duty(sent));
+        let is_person = duty.is_some_and(|duty| duty.person.is_some());
+        let via = if is_person { format!(" via {}", short(&receiver, 60)) } else { String::new() };
+        (people::name(&receiver, duty), via)
+    }
+
+    /// Returns the step for a delivered notification. Its `attempts` are those of all flushes.
+    fn delivery(
         &self,
         at: Timestamp,
-        sent: &NotificationRecord,
+        (sent, attempts): (&NotificationRecord, usize),
+        has_ended: bool,
         started_at: Timestamp,
-    ) -> Option<Step> {
-        let history = self.history;
-        let (_, has_ended) = history.notified_alerts(sent).iter().find(|it| self.is_it(it.0))?;
-        let (receiver, duty) = (history.text(sent.receiver), history.duty(sent));
-        let name = people::name(&receiver, duty);
-        let is_person = duty.is_some_and(|it| it.person.is_some());
-        let via = if is_person { format!(" via {}", short(&receiver, 60)) } else { String::new() };
-        if !sent.error.is_empty() {
-            let detail = Some(
-                self.cx
-                    .view
-                    .config
-                    .error_for(self.cx.actor, &history.text(sent.error))
-                    .into_owned(),
-            );
-            let step = Step::new(at, "bad", format!("Delivery to {name} failed"), via);
-            return Some(Step { class: "critical", detail, ..step });
-        }
+    ) -> Step {
+        let (history, (name, via)) = (self.history, self.recipient(sent));
         let reason = history.text(sent.reason);
         let mut more = match (has_ended, &*reason) {
             (true, _) => " of the resolution".to_owned(),
             (_, "repeat interval elapsed") => " again (repeat_interval)".to_owned(),
             _ => String::new(),
         } + &via;
-        match sent.attempts {
-            0 => more += " by a peer",
-            1 => {}
-            count => more += &format!(" after {}", plural(count as usize, "attempt")),
+        if sent.is_by_peer() {
+            more += " by a peer";
+        } else if attempts > 1 {
+            more += &format!(" after {}", plural(attempts, "attempt"));
         }
+        let duty = history.duty(sent);
         let takeover = duty.and_then(|it| people::takeover(it, started_at, self.clock));
         let step = (reason == ESCALATION_REASON).then(|| ESCALATION_REASON.to_owned());
         let failed = history.failed_receiver(sent);
@@ -255,7 +255,7 @@ impl Records<'_> {
         if !reasons.is_empty() {
             more += &format!(": {}", reasons.join(", "));
         }
-        Some(Step::new(at, "ok", format!("{name} was notified"), more))
+        Step::new(at, "ok", format!("{name} was notified"), more)
     }
 }
 

@@ -108,15 +108,15 @@ pub(crate) fn explain(
             });
         });
         json.key("decisions");
-        json.list(&view.decisions(&why), |json, (record, word, detail)| {
+        json.list(&why.records, |json, record| {
             json.object(|json| {
                 json.text("at", &utc_millis(record.at));
                 json.text("receiver", &record.receiver);
                 json.text("groupKey", &record.group_key);
                 let who = record.what.integration().map(|who| who.to_string());
                 json.text("integration", &who.unwrap_or_default());
-                json.text("what", word);
-                json.text("detail", detail);
+                json.text("what", record.what.word());
+                json.text("detail", &record.what.detail());
             });
         });
         on_call(json, view, now, &why, fingerprint);

@@ -11,11 +11,13 @@ use core::time::Duration;
 
 use super::{Muting, Scratch, View, forecast::Forecast};
 use crate::{
-    alert::Entry,
+    alert::{Entry, firing},
     decision_log::{IntegrationId, Record},
     group::Group,
     id::RouteId,
     nflog,
+    on_call::ManualEscalation,
+    silence::Silence,
     time::Timestamp,
 };
 
@@ -31,7 +33,8 @@ pub struct Explanation<'a> {
     pub muting: Muting,
     /// Its groups, each with the [intervals](View::intervals_muting) that mute it now.
     pub groups: Vec<(&'a Group, Vec<String>)>,
-    /// The recent decisions about its groups, newest first.
+    /// The recent decisions about its groups, newest first, without the notifications that have
+    /// left the alert out because it is muted.
     pub records: Vec<&'a Record>,
 }
 
@@ -46,16 +49,59 @@ impl View {
             .filter(|(_, group)| group.members.binary_search(&id).is_ok())
             .map(|(_, group)| (group, self.intervals_muting(group.route, now)))
             .collect();
-        let keys: Vec<&str> = groups.iter().map(|(group, _)| &*group.key).collect();
-        let records = self.trail.about(&keys, EXPLAINED_RECORDS_MAX);
+        let muted_since = self.muted_since(&muting).filter(|_| !entry.alert.is_resolved(now));
+        let concerns_alert = |record: &&Record| {
+            let is_left_out = muted_since.is_some_and(|since| record.at >= since);
+            groups.iter().any(|(group, _)| group.key == record.group_key)
+                && !(is_left_out && record.what.integration().is_some())
+        };
+        let records = self.trail.latest().filter(concerns_alert).take(EXPLAINED_RECORDS_MAX);
+        let records = records.collect();
         Some(Explanation { entry, muting, groups, records })
     }
 
-    /// Returns the latest decisions and waits of an alert's groups, newest first, each with one
-    /// word for it and its details.
-    pub(crate) fn decisions(&self, why: &Explanation<'_>) -> Vec<(&Record, &'static str, String)> {
-        let is_selected = |key: &str| why.groups.iter().any(|(group, _)| *group.key == *key);
-        self.trail.with_waits(is_selected).take(EXPLAINED_RECORDS_MAX).collect()
+    /// Returns the earliest start among the causes of a mute, if there is any. A maintenance window
+    /// counts as having always been active.
+    fn muted_since(&self, muting: &Muting) -> Option<Timestamp> {
+        let silences = muting.silenced_by.iter().map(|id| self.silences.get(&id.0));
+        let starts = silences.map(|found| found.map_or(Timestamp::EPOCH, |own| own.starts_at));
+        let source = muting.inhibited_by.and_then(|id| self.alerts.get(id.0));
+        starts.chain(source.map(|source| firing::start(&source.alert))).min()
+    }
+
+    /// Returns the silence that ends last among those that mute an alert.
+    pub(crate) fn last_silence(&self, muting: &Muting) -> Option<&Arc<Silence>> {
+        let silences = muting.silenced_by.iter().filter_map(|id| self.silences.get(&id.0));
+        silences.max_by_key(|silence| silence.ends_at)
+    }
+
+    /// Returns the manual escalation behind the last notification of a receiver about an alert that
+    /// fires `since` a time: one that made a step to it due, in the count of that notification.
+    pub(crate) fn manual_escalation_to(
+        &self,
+        why: &Explanation<'_>,
+        receiver: &Arc<str>,
+        since: Timestamp,
+    ) -> Option<&ManualEscalation> {
+        let Entry { alert, nflog_hash: hash, .. } = why.entry;
+        why.groups.iter().find_map(|(group, _)| {
+            let entries = self.receiver_log(&group.key, receiver).into_iter();
+            let entries = entries.filter_map(|(_, entry)| entry.filter(|entry| entry.fires(*hash)));
+            let sent_at = entries.map(|entry| entry.sent_at(*hash)).max()?;
+            let (schedule, roster) = (self.schedule(sent_at), self.roster());
+            let source = &self.config.tree.route(group.route).receiver;
+            let steps = schedule.configured(source, alert).filter(|step| {
+                let mut selected = roster.selected(&step.receiver, sent_at);
+                step.receiver == *receiver || selected.any(|channel| channel == receiver)
+            });
+            let positions = Vec::from_iter(steps.map(|step| step.after));
+            let ends = self.acknowledgements().naming(*hash).map(|own| own.ends_at);
+            let count_began = ends.filter(|end| *end <= sent_at).fold(since, Timestamp::max);
+            let requests = schedule.records.manual_escalations().since(*hash, count_began);
+            let own = requests
+                .filter(|(moved, request)| request.at <= sent_at && positions.contains(&moved.to));
+            own.map(|(_, request)| &**request).max_by_key(|request| request.at)
+        })
     }
 
     /// Returns the names of the time intervals that mute a route at `now`. Active intervals that do

@@ -80,7 +80,7 @@ impl Notifier {
             cx.log.apply(now, &plan.log_key, Cause::Followed(open.follow_up()));
         }
         let is_retry = open.failed_at.is_some();
-        if let Some(decision) = self.act(cx, id, draft, verdict, basis) {
+        if let Some(decision) = self.act(cx, id, verdict, basis) {
             self.deliveries.set_retry(id, is_retry);
             self.decided = Some(Decided { id, basis, decision, data });
         }
@@ -192,7 +192,6 @@ impl Notifier {
         &mut self,
         cx: &Context<'_>,
         id: DeliveryId,
-        draft: Option<&Draft>,
         verdict: Verdict,
         basis: Basis,
     ) -> Option<Decision> {
@@ -208,11 +207,7 @@ impl Notifier {
         };
         match delay.wait {
             // The delivery ends, so that it does not delay other alerts. The group flushes again.
-            Wait::WarmUp => {
-                let warms_until = draft.and_then(|draft| draft.warms_until).unwrap_or_default();
-                let due_at = now.wall + warms_until.since(now.instant);
-                return Some(Decision::Skip(SkipReason::RepeatNotDue { due_at }));
-            }
+            Wait::WarmUp => return Some(Decision::Skip(SkipReason::WarmUp)),
             // A shutdown sends the summary at once, and waits for the short pause after a claim.
             Wait::Limit | Wait::OwnLease => self.wait(cx, id, delay),
             _ if !self.is_stopping => self.wait(cx, id, delay),
@@ -267,7 +262,6 @@ impl Notifier {
         let open = &mut self.open[id];
         open.is_belated = draft.is_belated();
         open.is_step = draft.is_escalation;
-        open.no_repeat = draft.no_repeat;
         open.resolution_follows = draft.has_revived && (is_fresh || open.resolution_follows);
         self.deliveries.renew(id, plan.notification.clone(), plan.hashes.clone(), plan.as_of);
         Some(draft)
@@ -469,7 +463,7 @@ impl Notifier {
         let has_news = match dedup::decide(cx, Candidate::drafted(plan, draft), Some(entry)) {
             // A repeat that a limit postpones must not take the place of the follow-ups.
             Decision::Notify(Reason::RepeatIntervalElapsed) => {
-                self.limits.repeat_due_at(cx, open, plan).is_none()
+                !self.limits.postpones_repeat(cx, open, plan)
             }
             decision => matches!(decision, Decision::Notify(_)),
         };

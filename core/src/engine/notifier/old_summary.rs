@@ -176,7 +176,7 @@ impl Notifier {
         }
         let scope = self.old_summaries.batch(id).scope.clone();
         let Some(mut pages) = self.review_old_pages(cx, integration).remove(&scope) else {
-            self.decided = Some(skip(SkipReason::NothingFiring));
+            self.decided = Some(skip(SkipReason::EmptySummary));
             return;
         };
         self.old_summaries.queue(integration).select(&scope, &mut pages);

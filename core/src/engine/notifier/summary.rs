@@ -153,10 +153,10 @@ impl Notifier {
         let now = cx.state.now;
         let key = &plan.log_key;
         if reason == Reason::RepeatIntervalElapsed
-            && let Some(due_at) = self.limits.repeat_due_at(cx, &self.open[id], plan)
+            && self.limits.postpones_repeat(cx, &self.open[id], plan)
         {
             cx.log.keep_alive(now.wall, plan);
-            return Ok(Verdict::Skip(SkipReason::RepeatNotDue { due_at }));
+            return Ok(Verdict::Skip(SkipReason::RepeatLimited));
         }
         self.open[id].admission = Admission::Summarized;
         self.throttles.remove(now.instant, id);
@@ -278,7 +278,7 @@ impl Notifier {
 
     fn send_summary(&mut self, cx: &Context<'_>, id: DeliveryId, old: &Plan) {
         let now = cx.state.now.wall;
-        let mut decision = Decision::Skip(SkipReason::NothingFiring);
+        let mut decision = Decision::Skip(SkipReason::EmptySummary);
         let mut data = IntegrationData::new();
         match self.summaries.compose(id, old, &self.deliveries, now) {
             Composed::Empty => {}

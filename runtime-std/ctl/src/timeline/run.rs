@@ -6,10 +6,12 @@ use campana_core::{
     alert::AlertBatch,
     cli::Settings,
     config::Config,
+    decision_log::DecisionKind,
     engine::{Input, Output, Request, Start},
     event::Event,
     id::{CallId, RouteId},
     label::Labels,
+    nflog::SkipReason,
     rng::Seed,
     simulation::{
         ForecastNotification, RecordingReceivers,
@@ -212,8 +214,14 @@ fn why(run: &Run<Observer>, flush: &Flush) -> String {
     }
     let resolved = view.alerts.iter().all(|(_, entry)| entry.alert.is_resolved(run.now.wall));
     if resolved {
-        "the alert has resolved, and no resolved notification is due".to_owned()
-    } else {
-        "the group is unchanged, and repeat_interval has not elapsed".to_owned()
+        return "the alert has resolved, and no resolved notification is due".to_owned();
     }
+    let mut decisions = view.trail.latest().take_while(|record| record.at >= flush.at);
+    let reason = decisions.find_map(|record| match record.what {
+        _ if record.group_key != flush.group || record.receiver != flush.receiver => None,
+        DecisionKind::Skipped { reason: SkipReason::RepeatNotDue { .. }, .. } => None,
+        DecisionKind::Skipped { .. } | DecisionKind::Waiting { .. } => Some(record.what.detail()),
+        _ => None,
+    });
+    reason.unwrap_or_else(|| "the group is unchanged, and repeat_interval has not elapsed".into())
 }

@@ -90,21 +90,14 @@ impl Limits {
             && self.is_full(cx.state.now.instant, plan, limit)
     }
 
-    /// Returns until when a due repeat is postponed. Above the limit, a group repeats once per
-    /// window.
-    pub(crate) fn repeat_due_at(
-        &self,
-        cx: &Context<'_>,
-        open: &Open,
-        plan: &Plan,
-    ) -> Option<Timestamp> {
+    /// Returns whether a due repeat is postponed. Above the limit, a group repeats once per window.
+    pub(crate) fn postpones_repeat(&self, cx: &Context<'_>, open: &Open, plan: &Plan) -> bool {
         let now = cx.state.now;
-        let limit = cx.state.config.limit(&plan.log_key.receiver)?;
-        let is_excess = open.admission != Admission::Alone
+        let Some(limit) = cx.state.config.limit(&plan.log_key.receiver) else { return false };
+        open.admission != Admission::Alone
             && open.group.is_some()
-            && self.is_full(now.instant, plan, limit);
-        let due_at = cx.log.get(&plan.log_key)?.timestamp + limit.per;
-        (is_excess && due_at > now.wall).then_some(due_at)
+            && self.is_full(now.instant, plan, limit)
+            && cx.log.get(&plan.log_key).is_some_and(|entry| entry.timestamp + limit.per > now.wall)
     }
 
     /// Counts a notification under a key that this member or a peer sent `at` a time.

@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 
 use super::{audience::Audience, verdict::Wait};
-use crate::{decision_log::Note, id::GroupId, nflog::FollowUp, time::Instant};
+use crate::{id::GroupId, nflog::FollowUp, time::Instant};
 
 /// The state of a notification between its submission and its result.
 #[derive(Debug)]
@@ -35,8 +35,6 @@ pub(crate) struct Open {
     /// Whether it only repeats a missed message between two flushes. It then leaves resolved alerts
     /// alone, because sending or flushing them in a flap would restart their escalations.
     pub(crate) is_redial: bool,
-    /// Why none of its firing alerts causes a repeat, if that is so.
-    pub(crate) no_repeat: Option<Note>,
     pub(crate) admission: Admission,
     /// The recipients of the current attempt, if some lack an earlier notification.
     pub(crate) audience: Option<Box<Audience>>,
@@ -68,7 +66,6 @@ impl Open {
             is_belated: false,
             is_step: false,
             is_redial: false,
-            no_repeat: None,
             admission: Admission::Undecided,
             audience: None,
         }

@@ -23,6 +23,7 @@ pub(crate) struct Candidate<'a> {
     is_recovery: bool,
     has_new_destination: bool,
     may_repeat: bool,
+    no_repeat: Option<SkipReason>,
 }
 
 impl<'a> Candidate<'a> {
@@ -36,6 +37,7 @@ impl<'a> Candidate<'a> {
             is_recovery: draft.is_recovery,
             has_new_destination: draft.has_new_destination,
             may_repeat: draft.may_repeat,
+            no_repeat: draft.no_repeat,
         }
     }
 
@@ -48,6 +50,7 @@ impl<'a> Candidate<'a> {
             is_recovery: false,
             has_new_destination: false,
             may_repeat: true,
+            no_repeat: None,
         }
     }
 }
@@ -95,11 +98,16 @@ pub(crate) fn decide(
 
     // 7. A repeat is due, but every firing alert is acknowledged, somebody else's, or not current.
     if is_repeat && !candidate.may_repeat {
-        return Decision::Skip(SkipReason::RepeatNotDue { due_at: cx.state.now.wall });
+        return Decision::Skip(candidate.no_repeat.unwrap_or(SkipReason::RepeatUnconfirmed));
     }
 
-    // 8. A repeat is due, or nothing is.
-    by_alertmanager
+    // 8. A repeat is due, or nothing is. An acknowledgement or a step is the more lasting reason.
+    match by_alertmanager {
+        Decision::Skip(reason @ (SkipReason::RepeatNotDue { .. } | SkipReason::NoAlertLeft)) => {
+            Decision::Skip(candidate.no_repeat.unwrap_or(reason))
+        }
+        decision => decision,
+    }
 }
 
 /// Returns whether a plan with some `pending` alerts has news for any of its recipients.
@@ -118,7 +126,7 @@ pub(crate) fn is_anyone_behind(cx: &Context<'_>, plan: &Plan) -> bool {
 fn alertmanager_rule(plan: &Plan, entry: Option<&Notified>) -> Decision {
     // Alertmanager's pipeline stops before this stage if all alerts are muted.
     if plan.notification.alerts.is_empty() {
-        return Decision::Skip(SkipReason::NothingFiring);
+        return Decision::Skip(SkipReason::NoAlertLeft);
     }
     nflog::dedup::compare(
         entry,

@@ -7,7 +7,6 @@ use core::time::Duration;
 use super::duties::Duties;
 use crate::{
     alert::{self, firing},
-    decision_log::Note,
     delivery::Plan,
     engine::{
         context::Context,
@@ -22,7 +21,7 @@ use crate::{
     group::KeepResolved,
     id::{AlertId, GroupId},
     nflog::{
-        Key, Notified,
+        Key, Notified, SkipReason,
         hashes::{has, list, sorted},
     },
     notify::{Notification, NotificationAlert},
@@ -77,7 +76,7 @@ pub(crate) struct Draft {
     /// Whether a firing alert is current enough to cause a repeat.
     pub(crate) may_repeat: bool,
     /// Why none of the firing alerts causes a repeat, if an acknowledgement or a step is the cause.
-    pub(crate) no_repeat: Option<Note>,
+    pub(crate) no_repeat: Option<SkipReason>,
     /// Whether it has an overdue step that is more than the first notification of a person.
     pub(crate) is_escalation: bool,
     /// At an incident system, the alerts that have an overdue step, ascending.

@@ -5,7 +5,6 @@ use alloc::{sync::Arc, vec::Vec};
 
 use crate::{
     alert::{self, firing},
-    decision_log::Note,
     delivery::Plan,
     engine::{
         context::Context,
@@ -13,7 +12,7 @@ use crate::{
         on_call::counts,
     },
     id::GroupId,
-    nflog::{Key, Notified, Pending, hashes::has},
+    nflog::{Key, Notified, Pending, SkipReason, hashes::has},
     notify::NotificationAlert,
     on_call::escalation::{DueStep, is_delivered},
 };
@@ -135,13 +134,19 @@ impl Duties {
 
     /// Returns why none of the firing alerts causes a repeat, if that is so.
     #[inline]
-    pub(crate) fn no_repeat(&self, plan: &Plan) -> Option<Note> {
+    pub(crate) fn no_repeat(&self, plan: &Plan) -> Option<SkipReason> {
         let mut firing = plan.notification.alerts.iter().filter(|copy| !copy.resolved);
         if self.by_alert.is_empty() || firing.any(|copy| self.of(copy.hash).repeats()) {
             return None;
         }
-        let mut not_due = self.alerts(|duty| matches!(duty, Duty::Waiting | Duty::Elsewhere));
-        Some(if not_due.next().is_some() { Note::StepNotDue } else { Note::Acknowledged })
+        let has = |wanted| self.by_alert.iter().any(|(_, duty)| *duty == wanted);
+        Some(if has(Duty::Waiting) {
+            SkipReason::StepNotDue
+        } else if has(Duty::Elsewhere) {
+            SkipReason::OffDuty
+        } else {
+            SkipReason::Acknowledged
+        })
     }
 
     /// Adds an alert with the duty that it would have without an acknowledgement.

@@ -318,8 +318,8 @@ fn observers_record_each_attempt_and_defer_the_log_event_of_a_success() {
     ];
     let totals = totals.map(|name| rig.metric(&format!("{name}{{integration=\"webhook\"}}")));
     assert_eq!(totals, ["1", "2", "1"]);
-    let records = rig.observers.decisions().about(&[GROUP_KEY], 10);
-    let newest_first: Vec<&str> = records.iter().map(|record| record.what.word()).collect();
+    let records = rig.observers.decisions().latest();
+    let newest_first: Vec<&str> = records.map(|record| record.what.word()).collect();
     assert_eq!(newest_first, ["delivered", "retried", "decided"]);
 }
 

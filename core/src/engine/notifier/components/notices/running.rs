@@ -98,7 +98,7 @@ impl Notices {
         let decision = if is_due && !is_stopping {
             Decision::Notify(Reason::Unknown)
         } else {
-            Decision::Skip(SkipReason::NothingFiring)
+            Decision::Skip(SkipReason::ObsoleteNotice)
         };
         deliveries.set_news(id, news);
         let basis = Basis { wall: now.wall, entry: None };
