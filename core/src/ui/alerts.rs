@@ -790,7 +790,9 @@ fn suppression(cx: Context<'_>, problem: &Problem<'_>) -> Markup {
     let covers = |matches: &dyn Fn(&Labels) -> bool| {
         entries.iter().filter(|it| matches(&it.alert.labels)).count() >= silenced
     };
-    let silence = mutings.iter().find_map(|it| cx.view.silences.get(&it.silenced_by.first()?.0));
+    // The row is silenced until the first of its alerts has no silence left.
+    let silences = mutings.iter().filter_map(|muting| cx.view.last_silence(muting));
+    let silence = silences.min_by_key(|silence| silence.ends_at);
     let window = mutings.iter().find_map(|it| maintenance::muting(cx, it));
     let sources = mutings.iter().filter_map(|it| cx.view.alerts.get(it.inhibited_by?.0));
     let sources = BTreeSet::from_iter(sources.map(|it| subjects::name_of(&it.alert.labels)));

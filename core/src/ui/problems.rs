@@ -13,7 +13,7 @@ use core::cmp::{Ordering, Reverse};
 
 use super::{context::Context, filter::Filters, formatting::severity_of};
 use crate::{
-    alert::Entry,
+    alert::{Entry, firing},
     group::Group,
     hash::{fnv1a, xxh64},
     id::{AlertId, RouteId},
@@ -215,7 +215,7 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
             if !query.states.admit(seen, is_muted) {
                 return false;
             }
-            let (rank, since) = (usize::from(seen.class), entry.alert.starts_at.at);
+            let (rank, since) = (usize::from(seen.class), firing::start(&entry.alert));
             let is_worst = problem.alerts.is_empty()
                 || (rank, Reverse(since)) < (problem.rank, Reverse(problem.worst_since));
             if is_worst {
