@@ -22,20 +22,23 @@ function remember(key, value) {
   }
 }
 const isLocal = () => recall("zone", "local") === "local";
+const zoneName = () => (isLocal() && Intl.DateTimeFormat().resolvedOptions().timeZone) || "UTC";
 
 function paint() {
   const theme = recall("theme", "auto");
   if (theme === "light" || theme === "dark") root.dataset.theme = theme;
   else delete root.dataset.theme;
-  // The cookie lets the server render times in the user's time zone too.
+  // The cookies let the server render times in the user's time zone too. The offset is for a zone that it lacks.
   const offset = isLocal() ? -new Date().getTimezoneOffset() : 0;
-  document.cookie = `campana-offset=${offset}; path=${prefix || "/"}; max-age=31536000; samesite=strict`;
+  for (const cookie of [`campana-offset=${offset}`, `campana-zone=${zoneName()}`])
+    document.cookie = `${cookie}; path=${prefix || "/"}; max-age=31536000; samesite=strict`;
   return offset;
 }
 // Charts and sentences with times are rendered by the server, which does not know the zone at a first visit. Without
 // a new cookie, a reload would change nothing.
 const cookies = document.cookie;
-const isRenderedElsewhere = paint() !== Number(root.dataset.offset) && document.cookie !== cookies;
+const isRenderedElsewhere =
+  (paint() !== Number(root.dataset.offset) || zoneName() !== "UTC") && document.cookie !== cookies;
 if (isRenderedElsewhere && /^\/(history|alerts\/)/.test(location.pathname.slice(prefix.length))) location.reload();
 
 function decode(text) {
