@@ -227,8 +227,9 @@ impl Site {
     /// Returns whether a request is for an endpoint that reads history, without decoding it.
     #[doc(hidden)]
     pub fn reads_history(&self, head: &Head<'_>) -> bool {
-        let wants_history =
-            |page: crate::ui::Page| page.wants_history(Timestamp::EPOCH, 0).is_some();
+        let wants_history = |page: crate::ui::Page| {
+            page.wants_history(Timestamp::EPOCH, &Default::default()).is_some()
+        };
         matches!(head.method, "GET" | "HEAD")
             && !self.storage.is_empty()
             && self.target(head).is_ok_and(|target| match target.endpoint {
@@ -249,7 +250,7 @@ impl Site {
             Endpoint::Page => match page::find(self, head) {
                 Some(page) => query(QueryKind::Page(
                     Box::new(page),
-                    page::offset(head),
+                    page::zone(head),
                     self.mount.link_prefix(head),
                 )),
                 None => respond(Response::empty(404)),

@@ -61,7 +61,7 @@ use crate::{
     id::AlertId,
     persist::LazyFile,
     time::Timestamp,
-    view::{View, forecast::Forecast},
+    view::{View, forecast::Forecast, noise::Clock},
 };
 
 /// The `Content-Security-Policy` of every page.
@@ -121,8 +121,8 @@ pub struct Asset {
 /// The inputs for rendering a page, other than the view.
 #[derive(Default)]
 pub struct RenderInputs<'a> {
-    /// The user's UTC offset in minutes.
-    pub offset: i16,
+    /// The user's time zone.
+    pub zone: Clock,
     /// Whether history is enabled.
     pub remembers: bool,
     /// The history files that the page [needs](Page::wants_history).
@@ -142,7 +142,7 @@ pub(crate) struct HttpInputs<'a> {
 
 impl fmt::Debug for RenderInputs<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Beside").field("offset", &self.offset).finish_non_exhaustive()
+        f.debug_struct("Beside").field("zone", &self.zone).finish_non_exhaustive()
     }
 }
 
@@ -230,11 +230,11 @@ impl Page {
     }
 
     /// Returns the earliest time for which the page needs history; `None` if it needs none.
-    pub fn wants_history(&self, now: Timestamp, offset: i16) -> Option<Timestamp> {
+    pub fn wants_history(&self, now: Timestamp, zone: &Clock) -> Option<Timestamp> {
         match self {
             // An alert that is not in memory is searched in all of history.
             Self::Why(_) | Self::Days(..) => Some(Timestamp::EPOCH),
-            Self::Past(choice) => Some(choice.needed_since(now, offset)),
+            Self::Past(choice) => Some(choice.needed_since(now, zone)),
             _ => None,
         }
     }
@@ -273,12 +273,13 @@ impl Page {
         inputs: RenderInputs<'_>,
         stored: &StoredHistory,
     ) -> Rendered {
-        let RenderInputs { offset, remembers, foresee, .. } = inputs;
+        let RenderInputs { zone, remembers, foresee, .. } = inputs;
         let cx = Context {
             about,
             view,
             now,
-            offset,
+            offset: zone.offset_at(now),
+            zone: &zone,
             has_history: remembers,
             forecast: foresee,
             actor,

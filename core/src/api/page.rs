@@ -11,9 +11,9 @@ use super::{
 };
 use crate::{
     hash::fnv1a,
-    time::{Timestamp, duration},
+    time::{Timestamp, duration, zone::LocalZone},
     ui::{About, Asset, CONTENT_POLICY, HttpInputs, Page, RenderInputs},
-    view::{View, compared::WhatIfJob},
+    view::{View, compared::WhatIfJob, noise::Clock},
 };
 
 /// Returns the page for a request that was routed to the web UI.
@@ -24,27 +24,31 @@ pub(super) fn find(site: &Site, head: &Head<'_>) -> Option<Page> {
     Page::find(inside, &parse_query(head.raw_query().unwrap_or_default()))
 }
 
-/// Returns the user's UTC offset in minutes, from the cookie that the UI's script sets.
-pub(super) fn offset(head: &Head<'_>) -> i16 {
-    let cookies = head.header("cookie").unwrap_or_default();
-    let mut all = cookies.split(';').filter_map(|cookie| cookie.trim().split_once('='));
-    let found = all.find(|(name, _)| *name == "campana-offset");
-    let minutes = found.and_then(|(_, minutes)| minutes.parse().ok());
-    minutes.filter(|minutes| (-1440..=1440).contains(minutes)).unwrap_or(0)
+/// Returns the user's time zone, from the cookies that the UI's script sets. The current UTC offset
+/// replaces a zone that this server does not know.
+pub(super) fn zone(head: &Head<'_>) -> Clock {
+    let cookie = |wanted: &str| {
+        let all = head.header("cookie")?.split(';');
+        let mut pairs = all.filter_map(|cookie| cookie.trim().split_once('='));
+        pairs.find_map(|(name, value)| (name == wanted && !value.is_empty()).then_some(value))
+    };
+    let minutes = cookie("campana-offset").and_then(|minutes| minutes.parse().ok());
+    let offset = minutes.filter(|minutes| (-1440..=1440).contains(minutes)).unwrap_or(0);
+    cookie("campana-zone").and_then(LocalZone::parse).map_or(Clock::Offset(offset), Clock::Zone)
 }
 
 /// Renders a page.
 pub(super) fn render(
     site: &Site,
     query: &Query,
-    (page, offset, prefix): (&Page, i16, &str),
+    (page, zone, prefix): (&Page, &Clock, &str),
     view: &Arc<View>,
     now: Timestamp,
     &QueryContext { foresee, traffic, .. }: &QueryContext<'_>,
 ) -> Response {
     let about = About { prefix, mode: site.mode, build: &site.build };
     let inputs = RenderInputs {
-        offset,
+        zone: zone.clone(),
         remembers: !site.storage.is_empty(),
         files: Vec::new(),
         foresee: Some(&|id| foresee(view, now, ForecastSubject::Alert(id))),

@@ -11,7 +11,7 @@ use crate::{
     silence::{Draft, States},
     time::Timestamp,
     ui::{Asset, Page},
-    view::{AlertFilter, View},
+    view::{AlertFilter, View, noise::Clock},
 };
 
 /// A read of the node's state, evaluated on a view.
@@ -37,8 +37,8 @@ impl Query {
     ) -> Option<(&'a str, Timestamp)> {
         match &self.kind {
             QueryKind::History(query) => Some((&site.storage, query.since(now))),
-            QueryKind::Page(page, offset, _) if !site.storage.is_empty() => {
-                Some((&site.storage, page.wants_history(now, *offset)?))
+            QueryKind::Page(page, zone, _) if !site.storage.is_empty() => {
+                Some((&site.storage, page.wants_history(now, zone)?))
             }
             _ => None,
         }
@@ -98,8 +98,8 @@ pub(super) enum QueryKind {
     Silences(States, Vec<Matcher>),
     Status,
     WhoAmI,
-    /// A web UI page, the user's UTC offset in minutes, and the link prefix.
-    Page(Box<Page>, i16, String),
+    /// A web UI page, the user's time zone, and the link prefix.
+    Page(Box<Page>, Clock, String),
     /// A static asset. It is served as a query because query responses are compressed.
     Asset(Asset),
     Explain(String),

@@ -91,8 +91,8 @@ impl Query {
                 let silences = view.silences.list(now, *states, filter);
                 return self.list(site, ResponseStream::silences(silences, now), chunk_bytes);
             }
-            QueryKind::Page(page, offset, prefix) => {
-                let page = (&**page, *offset, &**prefix);
+            QueryKind::Page(page, zone, prefix) => {
+                let page = (&**page, zone, &**prefix);
                 let response = super::page::render(site, self, page, view, now, query_context);
                 return (response.handler(self.handler), None);
             }

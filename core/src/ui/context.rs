@@ -13,7 +13,7 @@ use crate::{
     label::Mode,
     metrics::Build,
     time::Timestamp,
-    view::{View, forecast::Forecast},
+    view::{View, forecast::Forecast, noise::Clock},
 };
 
 /// The server's settings and build information that pages need.
@@ -33,7 +33,9 @@ pub(super) struct Context<'a> {
     pub(super) about: About<'a>,
     pub(super) view: &'a View,
     pub(super) now: Timestamp,
+    /// The user's UTC offset in minutes, now. Other times need `zone`.
     pub(super) offset: i16,
+    pub(super) zone: &'a Clock,
     pub(super) has_history: bool,
     pub(super) forecast: Option<&'a dyn Fn(AlertId) -> Forecast>,
     /// The user, if there are access rules.

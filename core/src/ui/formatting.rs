@@ -15,7 +15,7 @@ use crate::{
     label::{Labels, Matcher, Op},
     time::{
         Timestamp,
-        civil::{Civil, day_number, weekday},
+        civil::{Civil, weekday},
         rfc3339::utc_millis,
     },
 };
@@ -53,17 +53,27 @@ impl Context<'_> {
     /// Formats a time: the time of day for today, with the weekday within six days, and with the
     /// date otherwise.
     pub(super) fn clock(self, at: Timestamp) -> String {
-        let [at, now] = [at, self.now].map(|it| Civil::at(it, self.offset));
-        let clock = format!("{:02}:{:02}", at.hour, at.minute);
-        let [day, today] = [at, now].map(|it| day_number(it.year, it.month, it.day));
-        match (today - day).abs() {
+        let local = self.zone.civil(at);
+        let clock = format!("{:02}:{:02}", local.hour, local.minute);
+        match self.days_from_today(at) {
             0 => clock,
-            1..7 => format!("{} {clock}", DAYS[usize::from(weekday(day))]),
-            _ if at.year == now.year => {
-                format!("{} {}, {clock}", at.day, MONTHS[usize::from(at.month) - 1])
-            }
-            _ => format!("{} {} {}, {clock}", at.day, MONTHS[usize::from(at.month) - 1], at.year),
+            1..7 => format!("{} {clock}", self.day(at)),
+            _ => format!("{}, {clock}", self.day(at)),
         }
+    }
+
+    /// Formats the day of a time: as the weekday within six days, and as the date otherwise.
+    pub(super) fn day(self, at: Timestamp) -> String {
+        if self.days_from_today(at) < 7 {
+            return DAYS[usize::from(weekday(self.zone.day(at)))].to_owned();
+        }
+        let Civil { year, month, day, .. } = self.zone.civil(at);
+        let date = format!("{day} {}", MONTHS[usize::from(month) - 1]);
+        if year == self.zone.civil(self.now).year { date } else { format!("{date} {year}") }
+    }
+
+    fn days_from_today(self, at: Timestamp) -> i64 {
+        (self.zone.day(self.now) - self.zone.day(at)).abs()
     }
 
     /// Renders a time with the exact UTC time as its tooltip. The script converts it to the user's
@@ -89,14 +99,8 @@ impl Context<'_> {
     /// Returns the day to put before a time of today, which has none of its own, if the `other` end
     /// of its period is on another day.
     pub(super) fn today_beside(self, at: Timestamp, other: Timestamp) -> String {
-        let [day, other_day, today] = [at, other, self.now].map(|time| {
-            let civil = Civil::at(time, self.offset);
-            day_number(civil.year, civil.month, civil.day)
-        });
-        if day != today || day == other_day {
-            return String::new();
-        }
-        format!("{} ", DAYS[usize::from(weekday(day))])
+        let needs_day = self.days_from_today(at) == 0 && self.days_from_today(other) > 0;
+        if needs_day { format!("{} ", self.day(at)) } else { String::new() }
     }
 
     /// A compact form of [`time`](Self::time) that shows only the date beyond six days.
@@ -107,13 +111,13 @@ impl Context<'_> {
     }
 
     fn brief_clock(self, at: Timestamp) -> String {
-        let [then, now] = [at, self.now].map(|it| Civil::at(it, self.offset));
-        let [day, today] = [then, now].map(|it| day_number(it.year, it.month, it.day));
-        if (today - day).abs() < 7 {
+        let [then, now] = [at, self.now].map(|time| self.zone.civil(time));
+        let days = self.days_from_today(at);
+        if days < 7 {
             return self.clock(at);
         }
         let month = MONTHS[usize::from(then.month) - 1].get(..3).unwrap_or_default();
-        if then.year == now.year || (today - day).abs() < NEAR_DAYS {
+        if then.year == now.year || days < NEAR_DAYS {
             format!("{} {month}", then.day)
         } else {
             format!("{month} {}", then.year)
@@ -298,6 +302,6 @@ pub(super) fn and(names: &[String]) -> String {
 
 /// Returns a time as the value of a `datetime-local` field.
 pub(super) fn datetime_local(cx: Context<'_>, at: Timestamp) -> String {
-    let it = Civil::at(at, cx.offset);
+    let it = cx.zone.civil(at);
     format!("{:04}-{:02}-{:02}T{:02}:{:02}", it.year, it.month, it.day, it.hour, it.minute)
 }

@@ -24,12 +24,8 @@ use crate::{
     history::{HistoryFilter, RecordedHistory, StoredHistory},
     label::Labels,
     template::LinkStamp,
-    time::{
-        Timestamp,
-        civil::{Civil, date_of, day_number},
-        rfc3339::parse_api,
-    },
-    view::noise::needed_since,
+    time::{Timestamp, rfc3339::parse_api},
+    view::noise::{Clock, needed_since},
 };
 
 /// The query parameters of the history page.
@@ -46,7 +42,7 @@ pub struct Choice {
 
 #[derive(Clone, Debug, PartialEq)]
 enum Range {
-    /// From 18:00 to 09:00.
+    /// From yesterday at 18:00 until today at 09:00.
     Night,
     Day,
     Week,
@@ -71,7 +67,7 @@ impl Choice {
         let [from, to] = ["from", "to"].map(|it| last(it).unwrap_or_default());
         let invalid_range = [("from", &from), ("to", &to)]
             .into_iter()
-            .filter(|it| read_time(it.1, 0).is_none())
+            .filter(|it| local_seconds(it.1).is_none())
             .chain(known.is_none().then_some(("range", &word)))
             .find(|it| !it.1.is_empty())
             .map(|(name, value)| format!("{name}={value}"));
@@ -88,8 +84,8 @@ impl Choice {
         Self { filters, typed, range, invalid_range, firings: firings::Choice::read(last) }
     }
 
-    /// Returns the selected period for a user whose UTC offset is `offset` minutes.
-    fn span(&self, now: Timestamp, offset: i16) -> (Timestamp, Timestamp) {
+    /// Returns the selected period in a user's time zone. A custom one may end before it begins.
+    fn span(&self, now: Timestamp, zone: &Clock) -> (Timestamp, Timestamp) {
         match &self.range {
             Range::Day => (now - Duration::from_secs(86_400), now),
             Range::Week => (now - Duration::from_secs(7 * 86_400), now),
@@ -98,29 +94,22 @@ impl Choice {
                 (until - Duration::from_secs(600), until)
             }
             Range::Night => {
-                let here = Civil::at(now, offset);
-                let today = day_number(here.year, here.month, here.day);
-                let at = |day: i64, hour: u8| {
-                    let (year, month, day) = date_of(day);
-                    let civil = Civil { year, month, day, hour, minute: 0, second: 0, nanos: 0 };
-                    Timestamp::from_parts(civil.unix_seconds(offset), 0)
-                };
-                // From 18:00 on, select the night that is just beginning.
-                let day = if here.hour >= 18 { today + 1 } else { today };
-                (at(day - 1, 18), at(day, 9).min(now))
+                let today = zone.day(now);
+                (zone.hour_on(today - 1, 18), zone.hour_on(today, 9).min(now))
             }
             Range::Own(from, to) => {
-                let to = read_time(to, offset).unwrap_or(now).min(now);
-                let from = read_time(from, offset).unwrap_or(to - Duration::from_secs(86_400));
-                (from.min(to - Duration::from_secs(60)), to)
+                // If daylight saving time repeats an hour, the period includes both.
+                let [from, to] = [from, to].map(|text| Some(zone.times_of(local_seconds(text)?)));
+                let until = to.map_or(now, |(_, last)| last.min(now));
+                (from.map_or(until - Duration::from_secs(86_400), |(first, _)| first), until)
             }
         }
     }
 
     /// Returns the earliest time for which the page needs history. The report also covers the
     /// previous period, for comparison.
-    pub(super) fn needed_since(&self, now: Timestamp, offset: i16) -> Timestamp {
-        let (since, until) = self.span(now, offset);
+    pub(super) fn needed_since(&self, now: Timestamp, zone: &Clock) -> Timestamp {
+        let (since, until) = self.span(now, zone);
         needed_since(since, until)
     }
 
@@ -135,12 +124,11 @@ impl Choice {
     }
 }
 
-/// Parses the value of a `datetime-local` input, for a UTC offset in minutes.
-fn read_time(text: &str, offset: i16) -> Option<Timestamp> {
+/// Parses the value of a `datetime-local` input into [local seconds](Clock::local_seconds).
+fn local_seconds(text: &str) -> Option<i64> {
     let seconds = if text.len() == 16 { ":00" } else { "" };
-    let at = parse_api(&format!("{text}{seconds}Z")).ok()?.at;
-    let ahead = Duration::from_secs(u64::from(offset.unsigned_abs()) * 60);
-    Some(if offset < 0 { at + ahead } else { at - ahead })
+    let (seconds, _) = parse_api(&format!("{text}{seconds}Z")).ok()?.at.parts();
+    Some(seconds)
 }
 
 /// Returns the query parameters of a search.
@@ -168,7 +156,7 @@ fn past_texts(stored: &StoredHistory, period: &HistoryFilter) -> Vec<(Labels, La
 /// Renders the page.
 pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> Rendered {
     let mut filters = filters(cx.about, &choice.filters);
-    let (since, until) = choice.span(cx.now, cx.offset);
+    let (since, until) = choice.span(cx.now, cx.zone);
     let period =
         HistoryFilter { since, until: Some(until), limit: usize::MAX, ..HistoryFilter::default() };
     let texts = LazyCell::new(|| past_texts(stored, &period));
@@ -191,6 +179,17 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
         return Rendered::html(200, layout::frame(cx, Head::new(Tab::History, "History"), &main));
     }
     drop(texts);
+    if since >= until {
+        let error = match since >= cx.now {
+            true => "From is in the future. Choose an earlier time.",
+            false => "From must be before To.",
+        };
+        let main = html! {
+            div.line { h1 { "History" } (ranges(cx, choice, &filters, &words, (since, until))) }
+            p.error role="alert" { (error) }
+        };
+        return Rendered::html(200, layout::frame(cx, Head::new(Tab::History, "History"), &main));
+    }
     let history_filter = HistoryFilter { matchers: filters.matchers.clone(), ..period };
     let own = [search_pairs(&filters, &words), choice.range_pairs()].concat();
     if let Some(list) = &choice.firings {
@@ -251,6 +250,10 @@ fn ranges(
 ) -> Markup {
     let own = search_pairs(filters, words);
     let is_own = matches!(choice.range, Range::Own(..));
+    let (from, to) = match &choice.range {
+        Range::Own(from, to) if since >= until => (from.clone(), to.clone()),
+        _ => (datetime_local(cx, since), datetime_local(cx, until)),
+    };
     html! {
         nav.pickone.range aria-label="Time" {
             @for (range, word, text) in &RANGES {
@@ -267,12 +270,12 @@ fn ranges(
                     div.field {
                         label for="from" { "From" }
                         input.in #from type="datetime-local" name="from"
-                            value=(datetime_local(cx, since)) required;
+                            value=(from) required;
                     }
                     div.field {
                         label for="to" { "To" }
                         input.in #to type="datetime-local" name="to"
-                            value=(datetime_local(cx, until)) required;
+                            value=(to) required;
                     }
                     button.main type="submit" { "Show" }
                 }

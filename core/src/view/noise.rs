@@ -1,6 +1,7 @@
 //! The noise report: how often each receiver was notified about each alert name, and which silences
 //! and routes matched nothing.
 
+mod clock;
 pub(crate) mod people;
 mod print;
 
@@ -12,15 +13,14 @@ use alloc::{
 };
 use core::time::Duration;
 
+pub use self::clock::Clock;
+pub(crate) use self::clock::NIGHT;
 use crate::{
     config::Config,
     history::{Episode, Event, EventKind, Gap, HistoryFilter, NotificationRecord, RecordedHistory},
     silence::Silence,
-    time::{Timestamp, civil::Civil, zone::LocalZone},
+    time::Timestamp,
 };
-
-/// The hours at which the night begins and ends.
-pub(crate) const NIGHT: (u8, u8) = (22, 7);
 
 /// An alert that resolves sooner is short-lived.
 const SHORT_LIVED: Duration = Duration::from_secs(300);
@@ -31,16 +31,6 @@ const FLAPPING: (usize, Duration) = (3, Duration::from_secs(3600));
 /// Estimated memory for the rows of alert names in a report on a server. Further names count only
 /// for their receivers, and a note says so.
 const ROWS_BYTES_MAX: usize = 8 << 20;
-
-/// The time zone that defines night hours in a report.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub enum Clock {
-    /// A named time zone.
-    Zone(LocalZone),
-    /// A fixed UTC offset in minutes.
-    Offset(i16),
-}
 
 /// The noise report of a period: notification counts per receiver and alert name, and the silences
 /// and routes that matched no alert.
@@ -86,17 +76,6 @@ pub(crate) struct Row {
 /// Returns the earliest time for which the report of a period needs history.
 pub fn needed_since(since: Timestamp, until: Timestamp) -> Timestamp {
     since - until.since(since)
-}
-
-impl Clock {
-    /// Returns whether a time is at night.
-    pub(crate) fn is_night(&self, at: Timestamp) -> bool {
-        let offset = match self {
-            Self::Zone(zone) => zone.offset_minutes(at),
-            Self::Offset(minutes) => *minutes,
-        };
-        !(NIGHT.1..NIGHT.0).contains(&Civil::at(at, offset).hour)
-    }
 }
 
 /// The rows by receiver and alert name.

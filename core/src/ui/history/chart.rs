@@ -1,6 +1,6 @@
 //! The chart of the history page: a lane for each set of alerts, with a mark for each notification.
 
-use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
+use alloc::{borrow::ToOwned as _, collections::BTreeSet, format, string::String, vec::Vec};
 
 use maud::{Markup, PreEscaped, html};
 
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     history::Gap,
-    time::{Timestamp, civil::Civil},
+    time::Timestamp,
     ui::{
         context::Context,
         formatting::{CHIP_LINK_MAX, all_equal},
@@ -21,6 +21,9 @@ use crate::{
 
 /// A lane with more firings than this draws overlapping ones as one bar.
 const BARS_MAX: usize = 500;
+
+/// In a period of more days, the nights are too narrow to be shaded.
+const NIGHTS_MAX: i64 = 100;
 
 /// The shapes for receivers. The last one is shared by all remaining receivers.
 const MARKS: [&str; 7] = [
@@ -74,11 +77,11 @@ pub(super) fn chart(
     (since, end): (Timestamp, Timestamp),
     query: &[(&str, &str)],
 ) -> Markup {
+    let (hours, nights) = (ticks(cx, since, end), nights(cx, since, end));
     let (since, until) = (since.as_micros(), end.as_micros());
     let place = |at: i64| (at - since) as f64 / (until - since).max(1) as f64 * 100.0;
-    let hours = hours(cx, since, until);
     let mut symbols = String::from("<symbol id=\"grid\">");
-    for (from, to) in nights(cx, since, until) {
+    for (from, to) in nights {
         let (x, width) = (place(from), place(to) - place(from));
         symbols +=
             &format!("<rect class=\"night\" x=\"{x:.2}%\" width=\"{width:.2}%\" height=\"46\"/>");
@@ -123,39 +126,33 @@ pub(super) fn chart(
 }
 
 /// Returns the ticks of the time axis with their labels.
-fn hours(cx: Context<'_>, since: i64, until: i64) -> Vec<(i64, String)> {
-    const HOUR: i64 = 3_600_000_000;
-    let span = until - since;
-    let steps = [HOUR / 12, HOUR / 4, HOUR, 3 * HOUR, 6 * HOUR, 24 * HOUR, 7 * 24 * HOUR];
-    let step = steps.into_iter().find(|step| span / step <= 8).unwrap_or(30 * 24 * HOUR);
-    let offset = i64::from(cx.offset) * 60_000_000;
-    let first = (since + offset).div_euclid(step) * step + step - offset;
-    let times =
-        core::iter::successors(Some(first), |at| Some(at + step)).take_while(|at| *at < until);
-    let text = |at: i64| {
-        let at = Timestamp::from_micros(at);
-        let it = Civil::at(at, cx.offset);
-        if step >= 24 * HOUR {
-            let clock = cx.clock(at);
-            clock
-                .rsplit_once(' ')
-                .map_or(clock.clone(), |(day, _)| day.trim_end_matches(',').to_owned())
-        } else {
-            format!("{:02}:{:02}", it.hour, it.minute)
-        }
+fn ticks(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(i64, String)> {
+    const HOUR: i64 = 3600;
+    const DAY: i64 = 24 * HOUR;
+    let span = until.since(since).as_secs().cast_signed();
+    let steps = [HOUR / 12, HOUR / 4, HOUR, 3 * HOUR, 6 * HOUR, DAY, 7 * DAY];
+    let step = steps.into_iter().find(|step| span / step <= 8).unwrap_or(30 * DAY);
+    let [from, to] = [since, until].map(|at| cx.zone.local_seconds(at));
+    // The margins cover an hour that daylight saving time repeats.
+    let local = (from - HOUR).div_euclid(step)..=(to + HOUR).div_euclid(step);
+    let times = local.flat_map(|count| <[Timestamp; 2]>::from(cx.zone.times_of(count * step)));
+    let times = BTreeSet::from_iter(times.filter(|at| since < *at && *at < until));
+    let label = |at| {
+        let local = cx.zone.civil(at);
+        if step >= DAY { cx.day(at) } else { format!("{:02}:{:02}", local.hour, local.minute) }
     };
-    times.map(|at| (at, text(at))).collect()
+    times.into_iter().map(|at| (at.as_micros(), label(at))).collect()
 }
 
-fn nights(cx: Context<'_>, since: i64, until: i64) -> Vec<(i64, i64)> {
-    const HOUR: i64 = 3_600_000_000;
-    let offset = i64::from(cx.offset) * 60_000_000;
-    let first = (since + offset).div_euclid(24 * HOUR) - 1;
-    let last = (until + offset).div_euclid(24 * HOUR);
-    let night = |day: i64| {
-        let begins = day * 24 * HOUR - offset + i64::from(NIGHT.0) * HOUR;
-        let length = (24 - i64::from(NIGHT.0) + i64::from(NIGHT.1)) * HOUR;
-        (begins.max(since), (begins + length).min(until))
+fn nights(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(i64, i64)> {
+    let (first, last) = (cx.zone.day(since) - 1, cx.zone.day(until));
+    if last - first > NIGHTS_MAX {
+        return Vec::new();
+    }
+    let (begins, ends) = NIGHT;
+    let night = |day| {
+        let (from, to) = (cx.zone.hour_on(day, begins), cx.zone.hour_on(day + 1, ends));
+        (from.max(since).as_micros(), to.min(until).as_micros())
     };
     (first..=last).map(night).filter(|(from, to)| from < to).collect()
 }
@@ -209,7 +206,7 @@ fn show(
             }
             svg.t role="img" aria-label=(summary) {
                 use href="#grid" {}
-                @for (from, to, _) in &lane.silenced {
+                @for (from, to) in lane.silenced.keys() {
                     rect.hush x=(format!("{:.2}%", place(*from))) y="19" rx="4"
                         width=(format!("{:.2}%", place(*to) - place(*from))) height="22" {}
                 }

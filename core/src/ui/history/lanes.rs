@@ -28,7 +28,7 @@ use crate::{
         problems::{GroupingLabels, SEVERITIES, rank_of, shared_labels},
         subjects,
     },
-    view::noise::{Clock, Report},
+    view::noise::Report,
 };
 
 /// A notification is late if it is delivered more than this long after it became due.
@@ -65,8 +65,8 @@ pub(super) struct Lane<'a> {
     /// Its alerts' subject, without the labels that all lanes share.
     subject: String,
     silenced_alerts: BTreeSet<u32>,
-    /// When one was silenced, and by whom.
-    pub(super) silenced: Vec<(i64, i64, String)>,
+    /// From when until when one was silenced, and by whom.
+    pub(super) silenced: BTreeMap<(i64, i64), String>,
     /// Its escalation steps and acknowledgement events: when, what, and for how many alerts.
     on_call: Vec<(i64, String, usize)>,
     /// The notifications: when, to which receiver, and whether they were delivered.
@@ -259,7 +259,6 @@ impl<'a> Selection<'a> {
             lane.on_call.dedup_by(|later, earlier| later.1 == earlier.1);
             lane.notifications.sort_unstable();
             lane.fired.sort_unstable();
-            lane.silenced.sort();
         }
         let mut receivers = Vec::from_iter(receivers);
         receivers.sort_by_key(|(_, count)| core::cmp::Reverse(*count));
@@ -281,7 +280,7 @@ impl<'a> Selection<'a> {
             let integration = self.history.text(sent.integration);
             let is_page = pagers().any(|kind| integration.starts_with(kind))
                 && self.history.notified_alerts(sent).iter().any(|(_, is_resolved)| !is_resolved);
-            let is_night = Clock::Offset(cx.offset).is_night(Timestamp::from_micros(*at));
+            let is_night = cx.zone.is_night(Timestamp::from_micros(*at));
             totals.at_night += usize::from(is_night && (is_page || !totals.counts_pages));
         }
         totals
@@ -290,7 +289,6 @@ impl<'a> Selection<'a> {
     /// Returns the noise report. Unused silences and routes are known only without filters.
     pub(super) fn report(&self, cx: Context<'_>) -> Report {
         let period = (Timestamp::from_micros(self.period.0), Timestamp::from_micros(self.period.1));
-        let clock = Clock::Offset(cx.offset);
         let is_chosen = |alert: u32| self.chosen[alert as usize];
         let is_counted = |sent: &NotificationRecord| {
             self.filters.admits_notification(cx.view, self.history, sent)
@@ -298,7 +296,7 @@ impl<'a> Selection<'a> {
         let mut report = Report::of_episodes(
             self.history,
             period,
-            &clock,
+            cx.zone,
             &self.episodes,
             &is_chosen,
             &is_counted,
@@ -325,7 +323,7 @@ impl Lane<'_> {
             first_link,
             subject: String::new(),
             silenced_alerts: BTreeSet::new(),
-            silenced: Vec::new(),
+            silenced: BTreeMap::new(),
             on_call: Vec::new(),
             notifications: Vec::new(),
         }
@@ -341,9 +339,9 @@ impl Lane<'_> {
         for silence in episode.silences.iter().map(|index| &history.silences[*index as usize]) {
             let from = silence.starts_at.as_micros().max(since);
             let to = silence.ends_at.as_micros().min(until);
-            self.silenced_alerts.extend((from < to).then_some(episode.alert));
-            if from < to && !self.silenced.iter().any(|it| (it.0, it.1) == (from, to)) {
-                self.silenced.push((from, to, short(&silence.created_by, 40)));
+            if from < to {
+                self.silenced_alerts.insert(episode.alert);
+                self.silenced.entry((from, to)).or_insert_with(|| short(&silence.created_by, 40));
             }
         }
     }
@@ -362,9 +360,9 @@ impl Lane<'_> {
     pub(super) fn summary(&self, cx: Context<'_>, until: Timestamp) -> String {
         let clock = |us: i64| cx.clock(Timestamp::from_micros(us));
         let mut parts = Vec::from([self.firings(cx, until)]);
-        if let Some((from, _, who)) = self.silenced.first() {
+        if let Some(((from, _), who)) = self.silenced.first_key_value() {
             let others =
-                if self.silenced.iter().any(|it| it.2 != *who) { " and others" } else { "" };
+                if self.silenced.values().any(|other| other != who) { " and others" } else { "" };
             let part = part_prefix(self.silenced_alerts.len(), self.alerts.len());
             parts.push(format!("{part}silenced by {who}{others} from {}", clock(*from)));
         }
