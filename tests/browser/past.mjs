@@ -41,6 +41,21 @@ export const past = {
     await close();
   },
 
+  "a custom period of history keeps its times in summer and in winter": async ({ browser, url }) => {
+    const { page, close } = await open(browser, { timezoneId: "Europe/London" });
+    // The first visit reloads the page, once the server can know the zone.
+    await page.goto(`${url}/history?from=2025-07-01T12:00&to=2025-12-01T12:00`, { waitUntil: "commit" });
+    for (const at of ["2025-07-01T11:00", "2025-12-01T12:00"]) await page.waitForSelector(`main time[datetime^='${at}']`);
+    await page.waitForLoadState();
+    await page.click(".range summary");
+    assert.equal(await page.inputValue("#from"), "2025-07-01T12:00");
+    await page.fill("#to", "2025-06-01T12:00");
+    await page.click(".range .pop button");
+    await see(page, "From must be before To.");
+    await inspect(page);
+    await close();
+  },
+
   "what-if compares another configuration with recent history": async ({ browser, url, look }) => {
     const { page, close } = await open(browser, { allow: [/400/] });
     await page.goto(url + "/what-if");

@@ -1,7 +1,9 @@
 //! History on both servers: recording, queries, what-if, replay and generated tests; and forecasts.
 
+mod explanations;
 mod memory;
 mod mutations;
+mod periods;
 mod recording;
 mod report;
 mod settings;
@@ -236,8 +238,12 @@ struct Files(BTreeMap<String, Vec<u8>>);
 /// The URL of a receiver that fails in a recording.
 const DOWN: &str = "http://down.invalid/";
 
+/// The URL of a receiver that fails during the first `OUTAGE` of a recording.
+const RECOVERS: &str = "http://recovers.invalid/";
+const OUTAGE: Duration = Duration::from_secs(200);
+
 impl World for Files {
-    fn carry_out(&mut self, _: Now, output: engine::Output) -> Option<Input> {
+    fn carry_out(&mut self, now: Now, output: engine::Output) -> Option<Input> {
         match output {
             engine::Output::Record(id, path, bytes) => {
                 let name = path.expect("history has files");
@@ -245,7 +251,11 @@ impl World for Files {
                 self.0.entry(name).or_default().extend_from_slice(&bytes);
                 Some(Input::Recorded(id, Ok(())))
             }
-            engine::Output::Send(id, request, _) if request.url.expose() == DOWN => {
+            engine::Output::Send(id, request, _)
+                if request.url.expose() == DOWN
+                    || request.url.expose() == RECOVERS
+                        && Duration::from_nanos(now.instant.as_nanos()) < OUTAGE =>
+            {
                 Some(Input::Sent(id, Ok(HttpResponse { status: 500, ..HttpResponse::default() })))
             }
             output => successful_result(output),

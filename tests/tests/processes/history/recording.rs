@@ -1,5 +1,7 @@
 //! Writes the history of a node that runs on virtual time.
 
+mod web;
+
 use std::{
     fs,
     sync::Arc,
@@ -11,7 +13,7 @@ use campana_core::{
     cli::Settings,
     config::Config,
     engine::{Input, Request, Start, load_config},
-    history::{RecordedHistory, identify_file},
+    history::{RecordedHistory, file_name, identify_file},
     id::CallId,
     label::{Labels, Matchers, Mode, parse},
     persist::Saved,
@@ -76,6 +78,10 @@ impl Recording {
         format!("--since={}", campana_core::time::rfc3339::utc_millis(self.run.now.wall))
     }
 
+    pub(super) const fn now(&self) -> Timestamp {
+        self.run.now.wall
+    }
+
     /// Returns the hour in UTC.
     pub(super) fn hour_of_day(&self) -> i64 {
         self.run.now.wall.parts().0 / 3600 % 24
@@ -96,11 +102,21 @@ impl Recording {
 
     /// Creates a silence for an hour.
     pub(super) fn silence(&mut self, matchers: &str, author: &str, comment: &str) -> &mut Self {
+        self.silence_for(1, matchers, author, comment)
+    }
+
+    pub(super) fn silence_for(
+        &mut self,
+        hours: u64,
+        matchers: &str,
+        author: &str,
+        comment: &str,
+    ) -> &mut Self {
         let matchers = parse::matchers(Mode::default(), matchers).expect("valid").matchers;
         let draft = Draft {
             matcher_sets: vec![Matchers::sorted(matchers)],
             starts_at: self.run.now.wall,
-            ends_at: self.run.now.wall + Duration::from_secs(3600),
+            ends_at: self.run.now.wall + Duration::from_secs(hours * 3600),
             created_by: author.into(),
             comment: comment.into(),
             id: None,
@@ -108,6 +124,12 @@ impl Recording {
         };
         self.run.input(Input::request(CallId(1), Request::PutSilence(Box::new(draft))));
         self
+    }
+
+    /// Changes the last byte of a history file.
+    pub(super) fn damage(&mut self, number: u64) {
+        let file = self.run.world.0.get_mut(&file_name(number)).expect("it was recorded");
+        *file.last_mut().expect("it has a header") ^= 1;
     }
 
     /// Stops the node, and starts one without its alerts after `downtime` seconds.
