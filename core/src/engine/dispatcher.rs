@@ -386,6 +386,11 @@ impl Dispatcher {
         }
     }
 
+    /// Stops tracking the ends of the silences that `is_wanted` rejects.
+    pub(super) fn retain_silences(&mut self, is_wanted: impl Fn(&str) -> bool) {
+        self.silence_ends.retain(|(_, id)| is_wanted(&id.0));
+    }
+
     /// Removes the ends of silences that were changed or removed, which can be years ahead.
     pub(super) fn sweep(&mut self, state: &State) {
         let table = state.silences().table();

@@ -3,7 +3,14 @@
 //! History has the effects of posts, not each post, and the waits for peers and receivers, not
 //! their causes. A replay therefore changes an engine in ways that no input can.
 
-use alloc::{boxed::Box, collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    boxed::Box,
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use super::{
@@ -497,6 +504,18 @@ impl Engine {
     /// alerts then change only through posts, like any other.
     pub(crate) fn disable_heartbeats(&mut self) {
         self.on_call.disable_heartbeats();
+    }
+
+    /// Lets a fork ignore the ends of the silences that match no alert of its groups. Each end
+    /// costs a pass over all alerts.
+    pub(crate) fn ignore_other_silences(&mut self, view: &View) {
+        let (mut own, mut scratch) = (BTreeSet::new(), Default::default());
+        let members = view.groups.iter().flat_map(|(_, group)| group.members.iter());
+        for entry in members.filter_map(|id| view.alerts.get(id.0)) {
+            let matching = view.silences.matching(entry, view.at.wall, &mut scratch);
+            own.extend(matching.map(|silence| silence.id.0.clone()));
+        }
+        self.dispatcher.retain_silences(|id| own.contains(id));
     }
 
     /// Copies the pending alerts of the view's engine to a fork.

@@ -286,6 +286,7 @@ impl<'a> Subject<'a> {
         let config = with_logging_integrations(config);
         let mut node = Engine::fork(&part, Arc::new(settings), Arc::new(config));
         node.adopt_pending(view);
+        node.ignore_other_silences(&part);
         node
     }
 
