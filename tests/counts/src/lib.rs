@@ -4,6 +4,7 @@
 //! separate process prepares it, runs it once and counts its cost. The file `budget.txt` holds the
 //! limits.
 
+pub mod history;
 pub mod load;
 pub mod operations;
 pub mod pauses;

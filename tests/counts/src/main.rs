@@ -8,7 +8,8 @@
 //! two inputs.
 //!
 //! `counts --scaling [TEXT]` compares the costs of two sizes of a group and of an installation; see
-//! [`scaling`]. The text `dimensions` selects the installation.
+//! [`scaling`]. The text `dimensions` selects the installation, and `history` the reads after a
+//! storm.
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
@@ -50,8 +51,11 @@ fn main() -> ExitCode {
         [] => check(),
         ["--write"] => write(),
         ["--show", ref names @ ..] => show(names),
-        ["--scaling"] => scaling::dimensions::check().and(scaling::check("")),
+        ["--scaling"] => {
+            scaling::dimensions::check().and(scaling::history::check()).and(scaling::check(""))
+        }
         ["--scaling", "dimensions"] => scaling::dimensions::check(),
+        ["--scaling", "history"] => scaling::history::check(),
         ["--scaling", filter] => scaling::check(filter),
         ["--do", "longest"] => perform_large(),
         ["--do", name] => perform(name),
@@ -236,6 +240,10 @@ fn perform(name: &str) -> Result<(), String> {
     }
     if name == "dimensions" {
         scaling::dimensions::perform();
+        return Ok(());
+    }
+    if name == "history" {
+        scaling::history::perform();
         return Ok(());
     }
     let operation = OPERATIONS.iter().find(|operation| operation.name == name);

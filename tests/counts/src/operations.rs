@@ -410,6 +410,16 @@ impl Reader {
         view: &Arc<view::View>,
         now: Timestamp,
     ) -> campana_core::api::Response {
+        self.get_with_history(target, view, now, Vec::new())
+    }
+
+    pub(crate) fn get_with_history(
+        &self,
+        target: &str,
+        view: &Arc<view::View>,
+        now: Timestamp,
+        files: Vec<(String, Vec<u8>)>,
+    ) -> campana_core::api::Response {
         let head = Head { method: "GET", target, headers: &[] };
         let Next::Query(query) = self.0.route(&head, b"", None).action else {
             panic!("{target} is not a query")
@@ -421,6 +431,6 @@ impl Reader {
             give_way: || (),
             foresee: forecast::make_forecast,
         };
-        query.response(&self.0, view, now, &side)
+        query.with_history(files).response(&self.0, view, now, &side)
     }
 }

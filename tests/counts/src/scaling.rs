@@ -2,6 +2,7 @@
 
 pub(crate) mod dimensions;
 mod group;
+pub(crate) mod history;
 
 use self::group::{Action, EVENTS, Group, STATES};
 use crate::{COUNTED, count, measured, steps};
