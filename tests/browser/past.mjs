@@ -45,7 +45,8 @@ export const past = {
     const { page, close } = await open(browser, { timezoneId: "Europe/London" });
     // The first visit reloads the page, once the server can know the zone.
     await page.goto(`${url}/history?from=2025-07-01T12:00&to=2025-12-01T12:00`, { waitUntil: "commit" });
-    for (const at of ["2025-07-01T11:00", "2025-12-01T12:00"]) await page.waitForSelector(`main time[datetime^='${at}']`);
+    for (const at of ["2025-07-01T11:00", "2025-12-01T12:00"])
+      await page.waitForSelector(`main time[datetime^='${at}']`);
     await page.waitForLoadState();
     await page.click(".range summary");
     assert.equal(await page.inputValue("#from"), "2025-07-01T12:00");
