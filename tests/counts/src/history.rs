@@ -26,8 +26,8 @@ const CONFIG: &str = "
 route: {receiver: hook, group_by: [alertname], group_wait: 10s, group_interval: 1h}
 receivers: [{name: hook, webhook_configs: [{url: 'http://127.0.0.1:1/', max_alerts: 1}]}]";
 
-/// The number of groups. Their size grows with the storm. The first has the silenced alerts, and the
-/// second the one whose pages are read: its forecast would flush for each of its group's silences.
+/// The number of groups. Their size grows with the storm. The first has the silenced alerts. The
+/// pages are read in the second, since a forecast flushes a group for each of its silences.
 const GROUPS: usize = 10;
 
 /// A way to read the state or the history.
