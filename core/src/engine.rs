@@ -1204,6 +1204,7 @@ impl Engine {
     ) -> Option<Task> {
         let before = self.records.len();
         let after = self.records.sweep(now.wall, after, self.scheduler.batch_size().items());
+        self.nflog.set_responders(self.records.responders());
         let removed = removed + before - self.records.len();
         if after.is_some() {
             return Some(Task::SweepRecords { after, removed });

@@ -14,6 +14,7 @@ pub(crate) mod message;
 mod overrides;
 mod reach;
 pub(crate) mod record;
+pub(crate) mod responder;
 mod roster;
 pub(crate) mod rotation;
 mod schedule;
@@ -44,6 +45,7 @@ pub use self::{
 };
 pub(crate) use self::{
     reach::Reach,
+    responder::Responders,
     steps::StepTable,
     store::{OnCallSnapshot, OnCallStore},
 };

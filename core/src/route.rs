@@ -105,6 +105,12 @@ pub struct Route {
 }
 
 impl Route {
+    /// Returns whether time intervals can mute the route.
+    #[inline]
+    pub(crate) fn has_time_intervals(&self) -> bool {
+        !self.active_time_intervals.is_empty() || !self.mute_time_intervals.is_empty()
+    }
+
     /// Returns the labels of the group an alert belongs to in this route.
     pub fn group_labels(&self, alert: &Labels) -> Labels {
         match &self.group_by {

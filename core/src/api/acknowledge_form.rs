@@ -30,7 +30,8 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
     let draft = limit_to_seen(draft, fingerprints, all("seenAt").next_back())
         .map_err(|why| refuse(&why))?;
     if !last("escalate").is_empty() {
-        return Ok(Request::Escalate(Box::new(EscalationDraft(draft))));
+        let receiver = all("receiver").next_back().map(Into::into);
+        return Ok(Request::Escalate(Box::new(EscalationDraft { selection: draft, receiver })));
     }
     Ok(Request::Acknowledge(Box::new(draft)))
 }

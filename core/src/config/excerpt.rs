@@ -7,13 +7,14 @@ use crate::route::Route;
 
 impl Config {
     /// Returns a configuration for a fork with only the groups of some routes. It has only the
-    /// receivers that those can notify. It has no inhibit rules, since a fork takes them over with
+    /// receivers that those, or the `responders` of their alerts, can notify.
+    /// It has no inhibit rules, since a fork takes them over with
     /// its index; no heartbeats, which a fork does not monitor; and no limits, which depend on the
     /// other groups.
-    pub(crate) fn excerpt<'a>(&'a self, routes: impl Iterator<Item = &'a Route>) -> Self {
+    pub(crate) fn excerpt<'a>(&'a self, routes: impl Iterator<Item = &'a Route>, responders: &'a [Arc<str>]) -> Self {
         let (steps, schedules) = (&self.extensions.steps, &self.extensions.schedules);
         let (mut found, mut pending) =
-            (BTreeMap::new(), Vec::from_iter(routes.map(|it| &it.receiver)));
+            (BTreeMap::new(), Vec::from_iter(routes.map(|it| &it.receiver).chain(responders)));
         while let Some(name) = pending.pop() {
             if let Some(receiver) = self.receiver(name)
                 && found.insert(name, receiver).is_none()

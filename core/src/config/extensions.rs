@@ -309,7 +309,11 @@ impl File {
         self.fail_check(self.schedules.missed(&settings.schedules, main));
         self.fail_check(self.schedules.zoneless_intervals(&settings.schedules, main));
         self.warnings.extend(schedules::misplaced_limits(main, options));
-        settings.steps = StepTable::new(&settings.escalations, &settings.schedules);
+        let with_integrations = main.receivers.iter().filter(|receiver| !receiver.entries.is_empty());
+        let team_channels = with_integrations
+            .filter(|receiver| settings.schedules.target(&receiver.name).is_some())
+            .map(|receiver| (*receiver.name).into());
+        settings.steps = StepTable::new(&settings.escalations, &settings.schedules, team_channels.collect());
         settings.original = self.print(printed).into();
         settings
     }

@@ -15,7 +15,7 @@ use crate::{
     event::SilenceChange,
     history::audit::{AuditRecord, Outcome},
     id::CallId,
-    label::Matchers,
+    label::{Matchers, quote::quote},
     nflog::hashes::sorted,
     on_call::{Acknowledgement, EscalationDraft, ManualEscalation, OnCallStore, Override},
     request::{IntegrationTestResult, Request, RequestError, Response},
@@ -116,9 +116,9 @@ impl Auditor {
                 self.attempt(now, record, check_acknowledgement(actor, &draft.matcher_sets))?;
             }
             Request::Escalate(draft) => {
-                let EscalationDraft(draft) = &mut **draft;
+                let EscalationDraft { selection: draft, receiver } = &mut **draft;
                 let sets = &draft.matcher_sets;
-                let mut record = actor.audit(ESCALATE, &describe("", sets));
+                let mut record = actor.audit(ESCALATE, &describe_escalation("", sets, receiver.as_deref()));
                 replace_author(actor, &mut draft.created_by, &mut record);
                 let checked = actor.check_scope(Permission::Acknowledge, "the escalation", sets);
                 self.attempt(now, record, checked)?;
@@ -301,7 +301,7 @@ impl Auditor {
     /// Records a manual escalation, if a request with an actor has caused it.
     pub(super) fn on_escalated(&mut self, new: &ManualEscalation) {
         self.record(ESCALATE, || ChangedObject {
-            description: describe(&new.id, &new.matcher_sets),
+            description: describe_escalation(&new.id, &new.matcher_sets, new.receiver.as_deref()),
             ends_at: None,
         });
     }
@@ -427,4 +427,10 @@ fn check_raw_fields(
 pub(super) fn describe(id: &str, sets: &[Matchers]) -> String {
     let sets: Vec<String> = sets.iter().map(|set| set.to_string()).collect();
     format!("{id} {}", sets.join(" or ")).trim_start().into()
+}
+
+/// As [`describe`], with the receiver that an escalation names.
+fn describe_escalation(id: &str, sets: &[Matchers], receiver: Option<&str>) -> String {
+    let to = receiver.map(|receiver| format!(" to {}", quote(receiver)));
+    describe(id, sets) + &to.unwrap_or_default()
 }

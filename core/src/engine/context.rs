@@ -57,6 +57,23 @@ impl Context<'_> {
         self.state.config.step_schedule(self.records, self.state.now.wall)
     }
 
+    /// Returns the receivers that were paged by hand for the alerts of a group, sorted.
+    #[inline]
+    pub(super) fn responders(&self, id: GroupId) -> Vec<Arc<str>> {
+        self.state.responders(self.records.responders(), id)
+    }
+
+    /// Returns the steps of an alert that the groups of the receiver `source` send.
+    #[inline]
+    pub(super) fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
+        let mut steps = self.schedule().steps(source, hash, alert);
+        let route = || self.state.config.responder_route(&alert.labels, self.state.now.wall);
+        if steps.last().is_some_and(|step| step.is_responder) && route().receiver != *source {
+            steps.retain(|step| !step.is_responder);
+        }
+        steps
+    }
+
     /// Returns the last step of the receiver `source` that is due for a recipient, with its time.
     #[inline]
     pub(super) fn last_due(
@@ -67,8 +84,8 @@ impl Context<'_> {
         alert: &Alert,
     ) -> Option<(Timestamp, DueStep)> {
         let schedule = self.schedule();
-        let mut steps = schedule.steps(source, hash, alert);
-        if steps.is_empty() && self.state.awaits_source(alert) {
+        let mut steps = self.steps(source, hash, alert);
+        if steps.iter().all(|step| step.is_responder) && self.state.awaits_source(alert) {
             steps.extend(schedule.first_without_count(source, hash, alert));
         }
         schedule.last_due(&steps, to).map(|(at, step)| (at, step.clone()))
@@ -94,25 +111,28 @@ impl Context<'_> {
         twins.filter(|twin| state.config.muted_by(twin, state.now.wall).is_empty()).collect()
     }
 
-    /// Returns whether a route notifies a receiver now: as its own, by a step, or as the channel of
-    /// a person on call.
-    pub(super) fn notifies(&self, route: &Route, receiver: &Arc<str>) -> bool {
+    /// Returns whether a route notifies a receiver now: as its own, by a step, as one of the
+    /// `responders` of its alerts, or as the channel of a person on call.
+    pub(super) fn notifies(&self, route: &Route, responders: &[Arc<str>], receiver: &Arc<str>) -> bool {
         let source = &route.receiver;
         source == receiver
+            || responders.contains(receiver)
             || self.state.config.extensions().steps.named(source).contains(receiver)
-            || !self.schedule().recipient(Some(source), receiver, None).duties.is_empty()
+            || !self.schedule().with(responders).recipient(Some(source), receiver, None).duties.is_empty()
     }
 
     /// Returns whether a group must leave a receiver's pages alone, because they are a twin's.
     #[inline]
     pub(super) fn is_left_to_twin(&self, id: GroupId, receiver: &Arc<str>) -> bool {
-        if !self.twins(id).iter().any(|twin| self.notifies(twin, receiver)) {
+        let twins = self.twins(id);
+        let responders = if twins.is_empty() { Vec::new() } else { self.responders(id) };
+        if !twins.iter().any(|twin| self.notifies(twin, &responders, receiver)) {
             return false;
         }
         let Some(group) = self.state.groups.get(id) else { return false };
         let config = self.state.config;
         let own = config.tree.route(group.route);
-        !self.notifies(own, receiver) || !config.muted_by(own, self.state.now.wall).is_empty()
+        !self.notifies(own, &responders, receiver) || !config.muted_by(own, self.state.now.wall).is_empty()
     }
 
     /// Returns the resolved alerts that are pending, or whose resolution has failed, for a receiver
@@ -154,9 +174,23 @@ impl Context<'_> {
     /// Returns whether a group still exists under a key. A reload can remove it and reuse its id.
     pub(super) fn has_group(&self, id: GroupId, key: &Key) -> bool {
         self.state.groups.get(id).is_some_and(|group| {
-            let config = self.state.config;
-            group.key == key.group_key
-                && config.can_notify(config.tree.route(group.route), &key.receiver)
+            group.key == key.group_key && self.can_notify(id, group, &key.receiver)
         })
+    }
+
+    /// Returns whether a group can notify a receiver, through its route or a responder.
+    #[inline]
+    pub(super) fn can_notify(&self, id: GroupId, group: &Group, receiver: &str) -> bool {
+        let config = self.state.config;
+        let leads_there = |from: &Arc<str>| config.extensions().schedules.leads_to(from, receiver);
+        config.can_notify(config.tree.route(group.route), receiver)
+            || self.responders(id).iter().any(leads_there)
+    }
+
+    /// Returns whether the responders of some alerts can notify a receiver.
+    #[inline]
+    pub(super) fn is_responder(&self, hashes: impl IntoIterator<Item = u64>, receiver: &str) -> bool {
+        let schedules = &self.state.config.extensions().schedules;
+        self.records.responders().can_notify(schedules, hashes, receiver)
     }
 }

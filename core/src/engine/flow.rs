@@ -226,7 +226,7 @@ impl Engine {
         self.state.align_groups(now, id, starts_at, refires);
         let state = &mut self.state.lend(now);
         if refires {
-            self.on_call.on_refired(state, id);
+            self.on_call.on_refired(state, &self.records, id);
             self.notifier.withheld().on_new(state, id);
         } else if !self.notifier.withheld().is_empty() {
             self.notifier.withheld().on_confirmed(state, id);
@@ -309,7 +309,7 @@ impl Engine {
     #[inline]
     pub(super) fn check_sync(&mut self, now: Now) {
         let is_synced = self.is_synced();
-        self.on_call.set_synced(now.instant, is_synced, self.state.config());
+        self.on_call.set_synced(now.instant, is_synced, &self.records, self.state.config());
         if is_synced
             && self.phase() != Phase::Regrouping
             && let Some(mut starts) = self.state.take_new_starts()
@@ -517,7 +517,7 @@ impl Engine {
         let lacks_only_integrations = is_empty && !flush.alerts.is_empty();
         if lacks_only_integrations
             && !flush.route.labels.is_empty()
-            && config.extensions().escalates(receiver)
+            && super::on_call::escalates(state, cx.records, id)
         {
             // The receiver sends nothing itself, but its escalation steps need the route's labels,
             // which this renders.
@@ -731,6 +731,9 @@ impl Engine {
 
     fn publish_record(&mut self, now: Now, changed: &Changed) {
         let Some(record) = self.records.get(&changed.id) else { return };
+        if matches!(changed.id, record::Id::Responder(..)) {
+            self.nflog.set_responders(self.records.responders());
+        }
         let key = changed.id.encode();
         let entry = record.encode();
         self.on_call.on_changed(now, self.state.config(), &self.records, changed, &record.content);
@@ -988,11 +991,11 @@ impl Engine {
     /// Merges a recorded on-call record, as if a peer had sent it.
     pub(crate) fn replay_record(&mut self, now: Now, key: &nflog::Key, entry: &nflog::Entry) {
         self.merge_entry(now, key.clone(), entry.clone(), Source::Stream);
-        // History does not record the counts that a manual escalation starts, so start them here.
+        // History does not record the counts and responders that a manual escalation starts.
         let stored = record::Id::decode(key).and_then(|id| self.records.get(&id));
         let content = stored.map(|record| record.content.clone());
         if let Some(record::Content::ManualEscalation(escalation)) = content {
-            escalate::start_counts(&mut self.parts(now).cx, &escalation);
+            escalate::start(&mut self.parts(now).cx, &escalation);
         }
         self.drain(now, Scope::Changes);
     }
@@ -1016,7 +1019,7 @@ impl Engine {
         let config = self.state.config().clone();
         for _ in 0..FLUSHES_PER_CALL_MAX {
             let Parts { mut cx, on_call, .. } = self.parts(now);
-            let Some(id) = on_call.pop_due(&mut cx.state) else { break };
+            let Some(id) = on_call.pop_due(&mut cx.state, cx.records) else { break };
             self.check_held_members(now, id);
             let Parts { mut cx, on_call, .. } = self.parts(now);
             // The group's own flush is due and will send the steps. If they were submitted here,

@@ -159,6 +159,7 @@ impl Engine {
         let logged_at =
             saved.nflog.iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
         self.records = OnCallStore::extract(&mut saved.nflog, self.settings.data_retention);
+        self.nflog.set_responders(self.records.responders());
         self.remove_shortened_silences(now);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         self.nflog.mark_refired(now.wall, |_| true);
@@ -489,6 +490,7 @@ impl Engine {
             .nflog
             .set_known_config(KnownConfig::new(engine.state.config().outline.clone()), false);
         engine.records = view.trail.outlook.records.clone();
+        engine.nflog.set_responders(engine.records.responders());
         engine.dispatcher.start(view.at.wall, &engine.state);
         engine
     }
@@ -597,6 +599,7 @@ impl Engine {
         self.nflog.set_known_config(KnownConfig::new(self.state.config().outline.clone()), false);
         let mut entries = restart.saved.nflog.clone();
         self.records = OnCallStore::extract(&mut entries, self.settings.data_retention);
+        self.nflog.set_responders(self.records.responders());
         self.nflog.restore(entries, false);
         self.continue_groups(now, &process.timers, alerts);
     }

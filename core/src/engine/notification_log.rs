@@ -17,6 +17,7 @@ mod pairing;
 mod positions;
 mod refired;
 mod relocate;
+mod responders;
 mod returned;
 mod successor;
 
@@ -31,7 +32,7 @@ use core::{cell::Cell, ops::Range, time::Duration};
 
 pub(super) use self::{
     backlog::Backlog,
-    inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration, keys_like},
+    inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration},
     known_config::KnownConfig,
     ledger::Cause,
     old_pages::{OLD_PAGES_MAX, OldPage, OldPages, Origin, Stage, old_pages_key, page_id},
@@ -55,6 +56,7 @@ use crate::{
         reconcile,
     },
     notify::{Destination, NotificationAlert},
+    on_call::Responders,
     time::Timestamp,
 };
 
@@ -98,6 +100,8 @@ pub(super) struct NotificationLog {
     /// Its record, until the journal has it. It is encoded ahead, so that no page waits for that.
     unstored_config: Option<Arc<(Key, Entry)>>,
     naming: Option<naming::Naming>,
+    /// A copy of the on-call store's index, for finding the entries of a group.
+    responders: Responders,
 }
 
 /// The unconfirmed alerts of an entry that are not in its group, and since when that is known.
@@ -182,6 +186,7 @@ impl NotificationLog {
             known_config: None,
             unstored_config: None,
             naming: None,
+            responders: Responders::default(),
             entries,
             ledger: Ledger::default(),
             old_pages: OldPages::default(),

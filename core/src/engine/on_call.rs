@@ -9,10 +9,11 @@ pub(super) mod evidence;
 pub(super) mod false_alarms;
 mod heartbeats;
 pub(super) mod hold;
+mod time_intervals;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
-pub(super) use self::escalator::{Selection, select};
+pub(super) use self::escalator::{Selection, escalates, select};
 use self::{
     escalator::{Escalator, Occasion},
     heartbeats::{BeatSource, HeartbeatMonitor},
@@ -56,7 +57,13 @@ pub(super) struct OnCall {
 /// Returns whether an acknowledgement or an escalation can affect any notification.
 #[inline]
 pub(super) fn is_in_use(records: &OnCallStore, config: &Config) -> bool {
-    !records.acknowledgements().is_empty() || config.extensions().has_steps()
+    !records.acknowledgements().is_empty() || has_steps(records, config)
+}
+
+/// Returns whether any alert can have a step.
+#[inline]
+pub(super) fn has_steps(records: &OnCallStore, config: &Config) -> bool {
+    config.step_schedule(records, Timestamp::EPOCH).has_steps()
 }
 
 /// Returns whether a peer's end of an acknowledged firing would win the merge against a resolution
@@ -87,13 +94,13 @@ impl OnCall {
                 self.expiries.insert((acknowledgement.ends_at, acknowledgement.id.clone()));
             }
         }
-        self.escalator.recheck(state.now.instant, state.config);
+        self.recheck(state.now.instant, records, state.config);
         self.heartbeats.start(state, records);
     }
 
     /// Applies the active configuration after a reload.
     pub(super) fn configure(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
-        self.escalator.recheck(state.now.instant, state.config);
+        self.recheck(state.now.instant, records, state.config);
         self.heartbeats.configure(state, records);
     }
 
@@ -110,10 +117,17 @@ impl OnCall {
 
     /// Records whether this member has the state of its peers. Its overdue steps wait for that.
     #[inline]
-    pub(super) fn set_synced(&mut self, now: Instant, is_synced: bool, config: &Config) {
+    pub(super) fn set_synced(&mut self, now: Instant, is_synced: bool, records: &OnCallStore, config: &Config) {
         let was_waiting = core::mem::replace(&mut self.awaits_sync, !is_synced);
         if was_waiting && is_synced {
-            self.escalator.recheck(now, config);
+            self.recheck(now, records, config);
+        }
+    }
+
+    /// Checks the steps of all groups at the next timeout.
+    fn recheck(&mut self, now: Instant, records: &OnCallStore, config: &Config) {
+        if has_steps(records, config) {
+            self.escalator.recheck(now);
         }
     }
 
@@ -146,6 +160,9 @@ impl OnCall {
                     records.update_acknowledgements(now.wall, *hash, evidence, &later);
                     records.update_messages(now.wall, *hash, evidence, |_, _, message| {
                         message.as_of < downtime.start
+                    });
+                    records.update_responders(now.wall, *hash, evidence, |_, responder| {
+                        responder.added_at < downtime.start
                     });
                 }
             }
@@ -189,7 +206,7 @@ impl OnCall {
                     }
                     self.acknowledged.extend(&*new.alerts);
                 }
-                if config.extensions().has_steps() {
+                if has_steps(records, config) {
                     self.escalator.recheck_alerts(now.instant, &new.alerts);
                 }
             }
@@ -197,7 +214,10 @@ impl OnCall {
                 let hashes = Vec::from_iter(new.moves.iter().map(|(hash, _)| *hash));
                 self.escalator.recheck_alerts(now.instant, &hashes);
             }
-            (_, _, Content::Override(_)) => self.escalator.recheck(now.instant, config),
+            (_, _, Content::Override(_)) => self.recheck(now.instant, records, config),
+            (Id::Responder(hash, _), _, Content::Responder(new)) if new.is_active() => {
+                self.escalator.recheck_alerts(now.instant, &[*hash]);
+            }
             (Id::AcknowledgedFiring(hash, _), ..) => {
                 self.escalator.recheck_soon(now.instant, *hash)
             }
@@ -271,7 +291,7 @@ impl OnCall {
                 evidence::on_resolved(cx.records, state.now.wall, state.alert(*id), state.downtime);
             }
         }
-        if !config.extensions().escalates(&flush.route.receiver) {
+        if !escalates(&cx.state, cx.records, group) {
             return Vec::new();
         }
         self.escalator.evaluate(cx, config, group, flush, Occasion::Flush)
@@ -279,14 +299,18 @@ impl OnCall {
 
     /// Checks the steps of an alert that fires again. If the last evaluation of its group found the
     /// alert resolved, no timer is set for them.
-    pub(super) fn on_refired(&mut self, state: &mut StateRef<'_>, id: AlertId) {
-        self.escalator.check_groups(state, id);
+    pub(super) fn on_refired(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
+        self.escalator.check_groups(state, records, id);
     }
 
     /// Checks the steps of a new alert whose count is running, as it is after a lost disk.
     pub(super) fn on_new(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
-        if records.counts(state.alert(id).nflog_hash).any(|(_, count, _)| count.since.is_some()) {
-            self.escalator.check_groups(state, id);
+        let hash = state.alert(id).nflog_hash;
+        if records.responders().of(hash).any(|(_, responder)| responder.is_active()) {
+            // The request has overtaken the post, and its page does not wait for `group_wait`.
+            self.escalator.recheck_soon(state.now.instant, hash);
+        } else if records.counts(hash).any(|(_, count, _)| count.since.is_some()) {
+            self.escalator.check_groups(state, records, id);
         }
     }
 
@@ -296,8 +320,8 @@ impl OnCall {
     }
 
     /// Takes the next group that may have a step due.
-    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>) -> Option<GroupId> {
-        self.escalator.pop_due(state)
+    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>, records: &OnCallStore) -> Option<GroupId> {
+        self.escalator.pop_due(state, records)
     }
 
     /// Returns the alerts for the receivers of a group's overdue steps, between two flushes.

@@ -33,6 +33,7 @@ use crate::{
     inhibit::Inhibitor,
     nflog::hashes::has,
     notify::NotificationAlert,
+    on_call::Responders,
     rng::{Rng, Seed, Stream},
     route::Route,
     silence::{self, Draft, SetError, Silence, Silences},
@@ -323,6 +324,15 @@ impl StateRef<'_> {
     /// Returns a group's alerts, ascending; none if it is gone.
     pub(super) fn members(&self, group: GroupId) -> &[AlertId] {
         self.groups.get(group).map_or(&[], |group| &group.members)
+    }
+
+    /// Returns the receivers of the responders of a group's alerts, sorted.
+    #[inline]
+    pub(super) fn responders(&self, all: &Responders, group: GroupId) -> Vec<Arc<str>> {
+        if all.is_empty() {
+            return Vec::new();
+        }
+        all.receivers(self.members(group).iter().map(|member| self.alert(*member).nflog_hash))
     }
 
     /// Returns an alert that a group holds.

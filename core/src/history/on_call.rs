@@ -160,6 +160,7 @@ impl EscalationEvent {
             time_json(json, "at", self.at);
             json.text("kind", ESCALATION_KIND);
             json.text("id", &it.id);
+            it.receiver.iter().for_each(|receiver| json.text("receiver", receiver));
             json.text("createdBy", &it.created_by);
             json.text("comment", &it.comment);
             matchers_json(json, &it.matcher_sets);

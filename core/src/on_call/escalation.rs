@@ -27,7 +27,7 @@ use crate::{
 
 /// For how long after the end of a firing a post can bring its count back. A sender that always
 /// gives the same start would otherwise ring all steps at once, days later.
-const COUNT_RESUMES_WITHIN: Duration = Duration::from_secs(15 * 60);
+pub(super) const COUNT_RESUMES_WITHIN: Duration = Duration::from_secs(15 * 60);
 
 /// Since when an alert has waited for somebody to react.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -185,6 +185,8 @@ pub struct DueStep {
     position: Duration,
     /// Whether it comes from `repeat`.
     pub(crate) is_repeat: bool,
+    /// Whether it pages a [responder](super::responder), and so belongs to no count.
+    pub(crate) is_responder: bool,
 }
 
 impl DueStep {
@@ -196,12 +198,13 @@ impl DueStep {
             after,
             position: after,
             is_repeat: false,
+            is_responder: false,
         }
     }
 
     /// Returns whether it is the first notification of the person whom a route's receiver selects.
     pub(crate) const fn is_first(&self) -> bool {
-        self.after.is_zero()
+        self.after.is_zero() && !self.is_responder
     }
 }
 
@@ -234,9 +237,24 @@ pub(crate) struct Schedule<'a> {
     pub(crate) intervals: &'a Intervals,
     pub(crate) records: &'a OnCallStore,
     pub(crate) now: Timestamp,
+    /// The receivers of the responders of the alerts in question. Like those that a step names,
+    /// they may select people.
+    pub(crate) responders: &'a [Arc<str>],
 }
 
 impl<'a> Schedule<'a> {
+    /// Returns the schedule for alerts with these [`responders`](Self::responders).
+    #[inline]
+    pub(crate) const fn with(self, responders: &'a [Arc<str>]) -> Self {
+        Self { responders, ..self }
+    }
+
+    /// Returns whether any alert can have a step.
+    #[inline]
+    pub(crate) fn has_steps(&self) -> bool {
+        !self.escalations.is_empty() || !self.records.responders().is_empty()
+    }
+
     /// Returns the steps of all escalations of the receiver `source` that match an alert.
     pub(crate) fn configured(
         &self,
@@ -246,10 +264,20 @@ impl<'a> Schedule<'a> {
         self.escalations.matching(source, &alert.labels).flat_map(|it| &it.steps)
     }
 
+    /// Returns the [counted steps](Self::counted_steps) of an alert, and those of its responders.
+    #[inline]
+    pub(crate) fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
+        let mut steps = self.counted_steps(source, hash, alert);
+        if !self.records.responders().is_empty() {
+            steps.extend(self.responder_steps(hash));
+        }
+        steps
+    }
+
     /// Returns the steps of an alert that `source` is notified of; none unless its count runs. The
     /// steps of an acknowledged alert count from the end of the acknowledgement. A step that
     /// repeats is listed with its last time and its next.
-    pub(crate) fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
+    pub(crate) fn counted_steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
         let mut all = self.escalations.matching(source, &alert.labels).peekable();
         let is_on_call = self.schedules.target(source).is_some();
         let count = (is_on_call || all.peek().is_some()).then(|| self.records.count(source, hash));
@@ -269,6 +297,9 @@ impl<'a> Schedule<'a> {
                 }
             }
         }
+        if manual.len() > 0 {
+            steps.retain(|step| !self.is_skipped(hash, (count, own), step));
+        }
         // A start by a faster clock must not delay the first notification at all.
         let since = if since > self.now { Timestamp::EPOCH } else { since };
         // A late page for the last firing may have shown this one before a flush counted it.
@@ -283,9 +314,7 @@ impl<'a> Schedule<'a> {
         }
         if is_on_call {
             let first = DueStep::new(source, self.start(hash, since), Duration::ZERO);
-            // Whoever has ended an acknowledgement by calling for help is not paged by that.
-            let is_call_for_help = manual.since(hash, own).any(|it| it.1.at == own);
-            let due_at = if is_call_for_help { began } else { self.start(hash, began) };
+            let due_at = if self.is_call_for_help(hash, own) { began } else { self.start(hash, began) };
             steps.insert(0, DueStep { due_at, ..first });
         }
         steps
@@ -347,9 +376,18 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// Returns those with an `on_call` key among `source` and the receivers of its steps.
-    pub(crate) fn on_call_receivers(&self, source: &str) -> &'a [Arc<str>] {
-        self.escalations.get(source).map_or(&[], |it| &it.on_call)
+    /// Returns those with an `on_call` key among `source`, the receivers of its steps and the
+    /// responders.
+    pub(crate) fn on_call_receivers(
+        &self,
+        source: &str,
+    ) -> impl DoubleEndedIterator<Item = &'a Arc<str>> + Clone + use<'a> {
+        let configured = self.escalations.get(source).map_or(&[][..], |steps| &steps.on_call);
+        let schedules = self.schedules;
+        let is_added = move |responder: &&Arc<str>| {
+            schedules.target(responder).is_some() && !configured.contains(responder)
+        };
+        configured.iter().chain(self.responders.iter().filter(is_added))
     }
 
     /// Returns why a group of `source` notifies a receiver of alerts that fire since a time. If two
@@ -360,7 +398,7 @@ impl<'a> Schedule<'a> {
         firing_since: Timestamp,
         is_step: bool,
     ) -> Option<Duty> {
-        let (all, firing) = (self.on_call_receivers(source).iter(), firing_since..self.now);
+        let (all, firing) = (self.on_call_receivers(source), firing_since..self.now);
         match is_step {
             true => self.roster().duty_of(receiver, all.rev(), firing),
             false => self.roster().duty_of(receiver, all, firing),

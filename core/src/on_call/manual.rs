@@ -1,6 +1,7 @@
-//! Manual escalations: a person makes the next step of some alerts due at once.
+//! Manual escalations: a person makes the next step of some alerts due at once, or names a receiver
+//! that becomes their [responder](super::responder).
 //!
-//! A manual escalation moves all steps of an alert forward by a *lead*. It applies to the count
+//! Without a receiver, it moves all steps of an alert forward by a *lead*. That applies to the count
 //! that runs at its time, so it ends with whatever starts that count again: a mute, an
 //! acknowledgement or a new firing.
 
@@ -9,14 +10,14 @@ use core::{ops::RangeInclusive, time::Duration};
 
 use thiserror::Error;
 
-use super::{AcknowledgementDraft, AcknowledgementError, escalation::Count};
+use super::{AcknowledgementDraft, AcknowledgementError, escalation::Count, responder::RESPONDERS_MAX};
 use crate::{cow::Sorted, hash::Fingerprint, label::Matchers, time::Timestamp};
 
 /// The maximum number of stored manual escalations. Every member stores and gossips them; more are
 /// rejected.
 pub(crate) const MANUAL_ESCALATIONS_MAX: usize = 10_000;
 
-/// A request to make the next step of some alerts due.
+/// A request to make the next step of some alerts due, or to page a receiver for them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ManualEscalation {
@@ -30,7 +31,10 @@ pub struct ManualEscalation {
     pub comment: Arc<str>,
     /// When it was requested.
     pub at: Timestamp,
-    /// The hash of each alert, ascending, with the move of its count.
+    /// The receiver that it pages instead of the next step.
+    pub receiver: Option<Arc<str>>,
+    /// The hash of each alert, ascending, with the move of its count. With a receiver, no count
+    /// moves.
     pub(crate) moves: Vec<(u64, Move)>,
 }
 
@@ -54,9 +58,14 @@ impl Move {
     }
 }
 
-/// A manual escalation as it was requested. It selects alerts as an acknowledgement does.
+/// A manual escalation as it was requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EscalationDraft(pub(crate) AcknowledgementDraft);
+pub struct EscalationDraft {
+    /// The author, the comment and the alerts, which it selects as an acknowledgement does.
+    pub(crate) selection: AcknowledgementDraft,
+    /// The receiver to page instead of the next step.
+    pub(crate) receiver: Option<Arc<str>>,
+}
 
 /// The result of a manual escalation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,13 +108,22 @@ pub enum EscalationError {
     /// No escalation applies to the alerts, or its last step has been reached.
     #[error(
         "the matching alerts have no next step: they have reached the last one, or no entry of \
-         escalations in the extensions file applies to them"
+         escalations in the extensions file applies to them; name a receiver to page"
     )]
     NoNextStep,
-    /// The alerts have a next step, but are muted.
+    /// The steps that are left would page nobody but the author.
+    #[error("the remaining steps of the matching alerts page only you; name a receiver to page")]
+    OnlyAuthor,
+    /// The configuration has no receiver of this name.
+    #[error("no receiver is named {0:?}; name one of the configuration's receivers")]
+    UnknownReceiver(Arc<str>),
+    /// The receiver has neither an integration nor an `on_call` key.
+    #[error("receiver {0:?} notifies nobody; name one with an integration or on_call")]
+    EmptyReceiver(Arc<str>),
+    /// The alerts could be escalated, but are muted.
     #[error(
-        "the matching alerts are silenced, inhibited or muted, so they have no next step; end \
-         that first"
+        "the matching alerts are silenced, inhibited or muted, so they have no next step and \
+         page nobody; end that first"
     )]
     Muted,
     /// Somebody has escalated the alerts after the author saw them.
@@ -117,6 +135,12 @@ pub enum EscalationError {
          after --data.retention"
     )]
     TooMany,
+    /// The maximum number of responders would be exceeded.
+    #[error(
+        "receivers can be paged by hand for {RESPONDERS_MAX} alerts in five days, and this would \
+         exceed that; select fewer alerts"
+    )]
+    TooManyResponders,
 }
 
 impl From<AcknowledgementError> for EscalationError {
@@ -132,7 +156,14 @@ impl From<AcknowledgementError> for EscalationError {
 impl EscalationDraft {
     /// Creates a draft.
     pub const fn new(matcher_sets: Vec<Matchers>, created_by: Arc<str>, comment: Arc<str>) -> Self {
-        Self(AcknowledgementDraft::new(matcher_sets, created_by, comment, None))
+        let selection = AcknowledgementDraft::new(matcher_sets, created_by, comment, None);
+        Self { selection, receiver: None }
+    }
+
+    /// Returns a draft that pages a receiver instead of the next step.
+    #[must_use]
+    pub fn to_receiver(self, receiver: Arc<str>) -> Self {
+        Self { receiver: Some(receiver), ..self }
     }
 }
 

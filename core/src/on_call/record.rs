@@ -22,6 +22,7 @@ use super::{
     job_result::Failure,
     manual::Move,
     message::{Message, MessageId},
+    responder::Responder,
     shortened::Shortening,
 };
 use crate::{
@@ -46,6 +47,7 @@ const MANUAL_ESCALATION: &str = "campana/manual-escalation";
 const MESSAGE: &str = "campana/message";
 const NOTICE: &str = "campana/notice";
 const OVERRIDE: &str = "campana/override";
+const RESPONDER: &str = "campana/responder";
 const SHORTENED_SILENCE: &str = "campana/shortened-silence";
 
 const FORMAT: i64 = 1;
@@ -82,6 +84,8 @@ pub(crate) enum Id {
     Notice(u64, Arc<str>),
     Override(Arc<str>),
     ManualEscalation(Arc<str>),
+    /// A receiver that was paged by hand for an alert.
+    Responder(u64, Arc<str>),
     ShortenedSilence(Arc<str>),
 }
 
@@ -100,6 +104,7 @@ pub(crate) enum Content {
     /// It was done.
     Notice,
     Override(Arc<Override>),
+    Responder(Responder),
     /// `None` after a success.
     Sender(Option<Arc<SenderFailure>>),
     ShortenedSilence(Shortening),
@@ -138,6 +143,7 @@ impl Id {
             MESSAGE => Self::Message(MessageId(hash()?)),
             NOTICE => Self::Notice(hash()?, name()),
             OVERRIDE => Self::Override(name()),
+            RESPONDER => Self::Responder(hash()?, name()),
             SHORTENED_SILENCE => Self::ShortenedSilence(name()),
             _ => return None,
         })
@@ -154,6 +160,7 @@ impl Id {
             Self::Message(id) => (MESSAGE, &Arc::from("-"), Some(id.0)),
             Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
             Self::Override(id) => (OVERRIDE, id, None),
+            Self::Responder(hash, receiver) => (RESPONDER, receiver, Some(*hash)),
             Self::Sender(name, hash) => (HEARTBEAT_SENDER, name, Some(*hash)),
             Self::ShortenedSilence(id) => (SHORTENED_SILENCE, id, None),
         };
@@ -249,6 +256,7 @@ impl Fields {
                     created_by: self.text("author")?.into(),
                     comment: self.text("comment")?.into(),
                     at: self.time("at")?,
+                    receiver: self.text("receiver").map(Arc::from),
                     moves: moves.collect(),
                 }))
             }
@@ -258,6 +266,9 @@ impl Fields {
             }),
             Id::Handoff(_) => Content::Handoff(self.text("person")?.into(), self.time("since")?),
             Id::Notice(..) => Content::Notice,
+            Id::Responder(..) => {
+                Content::Responder(Responder { added_at: self.time("added")?, end: self.end() })
+            }
             Id::ShortenedSilence(_) => Content::ShortenedSilence(Shortening {
                 updated_at: self.time("updated")?,
                 ends_at: self.time("end")?,
@@ -343,6 +354,9 @@ impl Fields {
                 self.put_text("author", &it.created_by);
                 self.put_text("comment", &it.comment);
                 self.put_time("at", it.at);
+                if let Some(receiver) = &it.receiver {
+                    self.put_text("receiver", receiver);
+                }
                 codec::put_numbers(&mut self.0, "alerts", it.moves.iter().map(|it| it.0));
                 // A record of 0.4.0 is passed on as it was, with only the leads.
                 let has_positions = it.moves.iter().any(|it| !it.1.to.is_zero());
@@ -372,6 +386,10 @@ impl Fields {
                 self.put_time("end", it.ends_at);
                 self.put_text("author", &it.created_by);
                 self.put_time("created", it.created_at);
+            }
+            Content::Responder(responder) => {
+                self.put_time("added", responder.added_at);
+                responder.end.into_iter().for_each(|end| self.put_end(end));
             }
             Content::ShortenedSilence(shortening) => {
                 self.put_time("updated", shortening.updated_at);

@@ -1,6 +1,6 @@
 //! The escalations of each receiver, and the other receivers that its groups can notify.
 
-use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use alloc::{collections::{BTreeMap, BTreeSet}, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::{Escalation, Reach, Schedules};
@@ -70,10 +70,12 @@ pub(crate) struct StepTable {
     by_source: Arc<Map<Arc<str>, Steps>>,
     /// The largest `after` of any step.
     pub(crate) longest: Duration,
+    /// The receivers that have integrations of their own beside an `on_call` key.
+    pub(crate) team_channels: Arc<BTreeSet<Arc<str>>>,
 }
 
 impl StepTable {
-    pub(crate) fn new(all: &[Escalation], schedules: &Schedules) -> Self {
+    pub(crate) fn new(all: &[Escalation], schedules: &Schedules, team_channels: BTreeSet<Arc<str>>) -> Self {
         let mut own: BTreeMap<_, _> = schedules.targets.keys().map(|it| (it, Vec::new())).collect();
         all.iter().for_each(|it| own.entry(&it.receiver).or_default().push(it.clone()));
         let mut by_source = Map::new();
@@ -81,7 +83,7 @@ impl StepTable {
             by_source.insert(source.clone(), Steps::new(source, escalations, schedules));
         }
         let longest = all.iter().flat_map(|it| &it.steps).map(|it| it.after).max();
-        Self { by_source: Arc::new(by_source), longest: longest.unwrap_or_default() }
+        Self { by_source: Arc::new(by_source), longest: longest.unwrap_or_default(), team_channels: Arc::new(team_channels) }
     }
 
     #[inline]
@@ -108,6 +110,22 @@ impl StepTable {
         labels: &'a Labels,
     ) -> impl Iterator<Item = &'a Escalation> + use<'a> {
         self.get(source).into_iter().flat_map(|it| it.matching(labels))
+    }
+
+    /// Returns whether an alert has escalations under two receivers that differ only in the first
+    /// notification and its repetitions.
+    pub(crate) fn are_alike(&self, one: &str, other: &str, labels: &Labels) -> bool {
+        let outline = |source| {
+            let escalations = self.matching(source, labels).map(|escalation| {
+                let steps = escalation.steps.iter().map(|step| {
+                    (step.after, Some(&step.receiver).filter(|name| ***name != *source))
+                });
+                (Vec::from_iter(steps), escalation.repeat, escalation.is_per_group)
+            });
+            BTreeSet::from_iter(escalations)
+        };
+        let own = outline(one);
+        !own.is_empty() && own == outline(other)
     }
 
     /// Returns the other receivers that the steps of a receiver name.

@@ -14,6 +14,7 @@ use super::{
     manual::ManualEscalations,
     message::{Message, MessageId, Messages},
     record::{Content, Id, ON_CALL_RETENTION, Record},
+    responder::{Responder, Responders},
 };
 use crate::{
     alert::firing::{Cause, End, Evidence, POST_SPREAD, Status},
@@ -36,6 +37,7 @@ pub(crate) struct OnCallStore {
     messages: Messages,
     overrides: Overrides,
     manual: ManualEscalations,
+    responders: Responders,
     /// How many records are about silences.
     shortened_silences: usize,
     changes: VecDeque<Changed>,
@@ -94,6 +96,7 @@ impl Default for OnCallStore {
             messages: Messages::default(),
             overrides: Overrides::default(),
             manual: ManualEscalations::default(),
+            responders: Responders::default(),
             shortened_silences: 0,
             changes: VecDeque::new(),
         }
@@ -163,6 +166,11 @@ impl OnCallStore {
     #[inline]
     pub(crate) const fn manual_escalations(&self) -> &ManualEscalations {
         &self.manual
+    }
+
+    #[inline]
+    pub(crate) const fn responders(&self) -> &Responders {
+        &self.responders
     }
 
     pub(crate) const fn messages(&self) -> &Messages {
@@ -248,6 +256,50 @@ impl OnCallStore {
         let (id, expires_at) =
             (Id::ManualEscalation(new.id.clone()), new.at + last_step + self.retention);
         self.write(new.at, id, expires_at, Content::ManualEscalation(new.clone()));
+    }
+
+    /// Makes a receiver a responder of an alert `at` a time, or pages it once more.
+    pub(crate) fn add_responder(&mut self, at: Timestamp, hash: u64, receiver: &Arc<str>) {
+        // The new request must win a merge with an earlier one, even if a faster clock wrote that.
+        let earlier = self.responders.of(hash).find(|(name, _)| *name == receiver);
+        let added_at = earlier.map_or(at, |(_, earlier)| at.max(next(earlier.added_at)));
+        self.write_responder(at, hash, receiver, Responder { added_at, end: None });
+    }
+
+    /// Writes the active responders of a firing alert again, if their records expire soon.
+    pub(crate) fn renew_responders(&mut self, now: Timestamp, hash: u64) {
+        let active = self.responders.of(hash).filter(|(_, responder)| responder.is_active());
+        let active = active.map(|(receiver, responder)| (receiver.clone(), responder));
+        for (receiver, responder) in Vec::from_iter(active) {
+            let stored = self.get(&Id::Responder(hash, receiver.clone()));
+            if stored.is_some_and(|record| record.expires_at < now + ON_CALL_RETENTION / 2) {
+                self.write_responder(now, hash, &receiver, responder);
+            }
+        }
+    }
+
+    /// Applies evidence to those responders of an alert that `applies` accepts.
+    #[inline]
+    pub(crate) fn update_responders(
+        &mut self,
+        now: Timestamp,
+        hash: u64,
+        evidence: Evidence,
+        applies: impl Fn(&Self, Responder) -> bool,
+    ) {
+        let all = self.responders.of(hash).filter(|(_, responder)| applies(self, *responder));
+        let changed = all.filter_map(|(receiver, responder)| {
+            Some((receiver.clone(), responder.apply(evidence, now)?))
+        });
+        for (receiver, responder) in Vec::from_iter(changed) {
+            self.write_responder(now, hash, &receiver, responder);
+        }
+    }
+
+    /// Every version outlives the earlier ones, so no peer brings an ended responder back.
+    fn write_responder(&mut self, now: Timestamp, hash: u64, receiver: &Arc<str>, new: Responder) {
+        let id = Id::Responder(hash, receiver.clone());
+        self.write(now, id, now + ON_CALL_RETENTION, Content::Responder(new));
     }
 
     /// Writes an override. All versions expire together, so no peer brings an ended one back.
@@ -419,6 +471,10 @@ impl OnCallStore {
                 let merged = core::cmp::max_by_key(*own, *other, |it| it.rank());
                 (Content::AcknowledgedFiring(merged), merged != *other)
             }
+            (Content::Responder(own), Content::Responder(other)) => {
+                let merged = core::cmp::max_by_key(*own, *other, |responder| responder.rank());
+                (Content::Responder(merged), merged != *other)
+            }
             _ => return self.put(id.clone(), theirs, false),
         };
         let is_newer = theirs.wins_over(own);
@@ -448,18 +504,19 @@ impl OnCallStore {
 
     /// Removes the expired records among about `count` after an ID. Returns where to continue.
     pub(crate) fn sweep(&mut self, now: Timestamp, after: Option<&Id>, count: usize) -> Option<Id> {
-        let Self { records, acknowledgements, messages, overrides, manual, .. } = self;
-        let index = RefCell::new((acknowledgements, messages, overrides, manual));
+        let Self { records, acknowledgements, messages, overrides, manual, responders, .. } = self;
+        let index = RefCell::new((acknowledgements, messages, overrides, manual, responders));
         let has_removed_silence = Cell::new(false);
         let next = records.retain_some(after, count, |id, record| {
             let stays = record.expires_at > now;
             if !stays {
-                let (acknowledgements, messages, overrides, manual) = &mut *index.borrow_mut();
+                let (acknowledgements, messages, overrides, manual, responders) = &mut *index.borrow_mut();
                 acknowledgements.remove(id);
                 messages.insert(id, &Content::Message(None));
                 match id {
                     Id::Override(id) => overrides.remove(id),
                     Id::ManualEscalation(id) => manual.remove(id),
+                    Id::Responder(hash, receiver) => responders.remove(*hash, receiver),
                     Id::ShortenedSilence(_) => has_removed_silence.set(true),
                     _ => {}
                 }
@@ -492,9 +549,12 @@ impl OnCallStore {
     /// Indexes a record of a kind from [`Id::Message`] on, and ignores any other.
     fn index_later(&mut self, id: &Id, content: &Content) {
         self.messages.insert(id, content);
-        match content {
-            Content::Override(it) => self.overrides.insert(it.clone()),
-            Content::ManualEscalation(it) => self.manual.insert(it),
+        match (id, content) {
+            (_, Content::Override(it)) => self.overrides.insert(it.clone()),
+            (_, Content::ManualEscalation(it)) => self.manual.insert(it),
+            (Id::Responder(hash, receiver), Content::Responder(responder)) => {
+                self.responders.insert(*hash, receiver, *responder);
+            }
             _ => {}
         }
     }

@@ -3,6 +3,7 @@
 
 mod form;
 mod outcome;
+pub(super) mod receiver;
 mod sent;
 
 use alloc::{
@@ -158,8 +159,8 @@ pub(super) fn damaged(cx: Context<'_>, query: &Query, why: &str) -> Markup {
     frame(cx, query, &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } })
 }
 
-/// Returns a test of whether a receiver gets an alert: from a route, a step or a schedule, or as
-/// the fallback of those.
+/// Returns a test of whether a receiver gets an alert: from a route, a step, a schedule or by
+/// hand, or as the fallback of those.
 fn reaches<'a>(
     cx: Context<'a>,
     is_it: impl Fn(&str) -> bool + 'a,
@@ -181,6 +182,9 @@ fn reaches<'a>(
     move |&(id, entry)| {
         let mut leads_to_it =
             |first: &Arc<str>| *known.entry(first.clone()).or_insert_with(|| search(first));
+        if cx.view.responders_of(entry).any(&mut leads_to_it) {
+            return true;
+        }
         cx.view.routes(id, entry).iter().map(|it| &config.tree.route(*it).receiver).any(|source| {
             let mut steps = on_call::configured_steps(cx, source, &entry.alert.labels);
             leads_to_it(source) || steps.any(|step| leads_to_it(&step.receiver))
@@ -243,7 +247,11 @@ fn page(
     let mut allowed = firing.clone();
     allowed.retain(|it| cx.is_in_scope(Permission::Acknowledge, &it.alert.labels));
     let outside = firing.len() - allowed.len();
-    let button = purpose.button(cx, ids, &allowed);
+    let chosen = receiver::chosen(query);
+    let button = match chosen {
+        Some(receiver) if cx.may(Permission::Acknowledge) => receiver::button(cx, receiver, &allowed),
+        _ => purpose.button(cx, ids, &allowed),
+    };
     let main = html! {
         @if let Some(note) = note { p role="status" { (note) } }
         (access::limits(cx, Permission::Acknowledge))
@@ -260,12 +268,14 @@ fn page(
             div { (list(cx, &firing, ids)) }
             div {
                 @if let Some(button) = &button {
-                    (form::form(cx, (purpose, button), filter, &allowed, &action))
+                    (form::form(cx, (purpose, button), filter, &allowed, &action, chosen))
                 } @else if purpose == Purpose::Escalate && !allowed.is_empty() {
                     p { "These alerts have no next step that you can escalate to." }
                 }
                 @if purpose == Purpose::Acknowledge {
                     p { (on_call::escalate_link(cx, ids, &action)) }
+                } @else if cx.may_act_on(Permission::Acknowledge, &allowed) {
+                    (receiver::choice(cx, query))
                 }
             }
         }
@@ -347,7 +357,9 @@ fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Markup {
     }
     html! { @for (it, count) in all.values().rev().take(ESCALATIONS_MAX) {
         p.card role="status" { span {
-            "Escalated by " bdi { (short(&it.created_by, 60)) } " at " (cx.time(it.at))
+            "Escalated "
+            @if let Some(receiver) = &it.receiver { "to " bdi { (short(receiver, 60)) } " " }
+            "by " bdi { (short(&it.created_by, 60)) } " at " (cx.time(it.at))
             @if let Some(part) = of_total(*count, firing.len()) { " for " (part) " alerts" }
             @if it.comment.is_empty() { "." } @else {
                 ": “" bdi { (linked(&excerpt(&it.comment, ANNOTATION_TEXT_MAX))) } "”"

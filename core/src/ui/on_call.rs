@@ -154,14 +154,18 @@ pub(super) fn step(cx: Context<'_>, step: &DueStep) -> Markup {
     html! { bdi { (who) } " at " (cx.time(step.due_at)) }
 }
 
-/// Renders a link to the form that escalates some alerts, if they have a next step. For one alert,
-/// it names who would be paged.
+/// Renders a link to the form that escalates some alerts, if they have a next step or somebody on
+/// call could be paged. For one alert, it names whom the next step would page.
 pub(super) fn escalate_link(cx: Context<'_>, alerts: &[AlertId], link: &str) -> Markup {
     let entries = alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
     let entries = entries.filter(|it| cx.may_act_on(Permission::Acknowledge, &[it.1]));
+    let has_choice = !cx.view.config.extensions().schedules.targets.is_empty()
+        && entries.clone().take(PAGE_ALERTS_MAX).any(|(id, entry)| {
+            !entry.alert.is_resolved(cx.now) && !cx.view.is_escalation_muted(id, entry, cx.now)
+        });
     let mut next =
-        entries.take(PAGE_ALERTS_MAX).map(|(id, it)| cx.view.next_by_hand(id, it, cx.now));
-    let next = next.find(|it| !it.is_empty());
+        entries.take(PAGE_ALERTS_MAX).map(|(id, it)| cx.view.next_by_hand(id, it, cx.user(), cx.now));
+    let next = next.find(|it| !it.is_empty()).or_else(|| has_choice.then(Vec::new));
     html! { @if let Some(next) = next {
         a.btn.escalate href=(Purpose::Escalate.link(link)) {
             @match (alerts, &*next) {

@@ -58,6 +58,7 @@ pub(super) fn step_reason(cx: Context<'_>, entry: &Entry, step: &DueStep) -> Opt
     match cx.view.schedule(cx.now).request_of(entry.nflog_hash, step) {
         _ if step.is_first() => None,
         Some(it) => Some(format!("escalated by {}", short(&it.created_by, NAME_MAX))),
+        _ if step.is_responder => Some("paged by hand".to_string()),
         _ if step.is_repeat => Some("repeated escalation".to_string()),
         _ => Some(format!("escalation step after {}", brief(step.after))),
     }
@@ -73,7 +74,7 @@ fn reached(cx: Context<'_>, id: AlertId, entry: &Entry) -> Option<DueStep> {
 
 /// As [`holder`], for a page that does not have the statuses. They cost a pass over all groups.
 pub(super) fn find_holder(cx: Context<'_>, alerts: &[AlertId]) -> Option<Markup> {
-    if !cx.view.config.extensions().has_steps() {
+    if !cx.view.schedule(cx.now).has_steps() {
         return None;
     }
     holder(cx, alerts.iter().copied(), &receiver_statuses(cx, &[alerts])[0])
@@ -86,7 +87,7 @@ pub(super) fn holder(
     alerts: impl Iterator<Item = AlertId>,
     receivers: &[ReceiverStatus],
 ) -> Option<Markup> {
-    if !cx.view.config.extensions().has_steps() {
+    if !cx.view.schedule(cx.now).has_steps() {
         return None;
     }
     let mut entries = alerts.filter_map(|id| Some((id, cx.view.alerts.get(id.0)?)));

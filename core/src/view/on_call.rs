@@ -5,6 +5,7 @@ use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use super::View;
 use crate::{
     alert::Entry,
+    group::Group,
     id::AlertId,
     on_call::{
         Acknowledgement, Acknowledgements, DueStep, HeartbeatStatus, Overrides, Roster,
@@ -54,13 +55,24 @@ impl View {
         covered
     }
 
+    /// Returns the receivers that were paged by hand for the alerts of a group, sorted.
+    pub(crate) fn responders(&self, group: &Group) -> Vec<Arc<str>> {
+        let members = group.members.iter().filter_map(|id| self.alerts.get(id.0));
+        self.trail.outlook.records.responders().receivers(members.map(|entry| entry.nflog_hash))
+    }
+
+    /// Returns the receivers that were paged by hand for an alert, also in an earlier firing.
+    pub(crate) fn responders_of(&self, entry: &Entry) -> impl Iterator<Item = &Arc<str>> {
+        self.trail.outlook.records.responders().of(entry.nflog_hash).map(|(receiver, _)| receiver)
+    }
+
     pub(crate) fn schedule(&self, now: Timestamp) -> Schedule<'_> {
         self.config.step_schedule(&self.trail.outlook.records, now)
     }
 
-    /// Returns the past and future steps of a firing alert's escalations, earliest first. There are
-    /// none before its first flush, or if its last flush found it muted. The steps of an
-    /// acknowledged alert count from the end of the acknowledgement.
+    /// Returns the past and future steps of a firing alert, earliest first. Before its first flush,
+    /// or if its last flush found it muted, it has only those of the receivers that were paged by
+    /// hand. The steps of an acknowledged alert count from the end of the acknowledgement.
     pub fn escalation_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
         let mut steps = self.all_steps(id, entry, now);
         steps.retain(|it| !it.is_first());
@@ -89,7 +101,7 @@ impl View {
     /// As [`escalation_steps`](Self::escalation_steps), with the first notifications of people.
     pub(crate) fn all_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
         let schedule = self.schedule(now);
-        if !self.config.extensions().has_steps() || entry.alert.is_resolved(now) {
+        if !schedule.has_steps() || entry.alert.is_resolved(now) {
             return Vec::new();
         }
         let mut steps = Vec::new();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use campana_core::wire::text::export::for_terminal;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::{
     ack::NewAcknowledgement,
@@ -16,6 +16,14 @@ use crate::{
 /// The API path of manual escalations.
 pub(crate) const PATH: &str = "/escalations";
 
+#[derive(Serialize)]
+struct NewEscalation<'a> {
+    #[serde(flatten)]
+    selection: NewAcknowledgement<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    receiver: Option<&'a str>,
+}
+
 #[derive(Deserialize)]
 struct Escalated {
     steps: Vec<Step>,
@@ -27,14 +35,16 @@ struct Step {
     person: Option<String>,
 }
 
-/// Makes the next step of the matching alerts due, and prints who is notified.
+/// Pages a receiver for the matching alerts, or makes their next step due, and prints who is
+/// notified.
 pub(crate) fn escalate(session: &Session) -> Result<(), Failure> {
-    let new = NewAcknowledgement {
+    let selection = NewAcknowledgement {
         matchers: silence::matchers(session)?,
         comment: session.text("comment"),
         created_by: session.optional("author").map_or_else(silence::user, str::to_owned),
         duration: None,
     };
+    let new = NewEscalation { selection, receiver: session.optional("to") };
     let response = connect(session)?.post(PATH, &to_json(&new))?;
     if response.status == 404 {
         return Err(

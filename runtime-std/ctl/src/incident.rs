@@ -16,7 +16,7 @@ use campana_core::{
         EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, ReplayInput, Step, replay_input,
     },
     label::{Labels, Matcher, Op},
-    on_call::{Acknowledgement, Override},
+    on_call::{Acknowledgement, ManualEscalation, Override},
     route::GroupBy,
     silence::Silence,
     simulation::past::read_recorded_config,
@@ -133,8 +133,8 @@ enum IncidentEvent {
     Resolves(Labels),
     /// An alert is acknowledged until this time.
     Acknowledged(Labels, Timestamp),
-    /// Somebody makes the next step of an alert due.
-    Escalated(Labels),
+    /// Somebody escalates an alert by hand.
+    Escalated(Labels, Arc<ManualEscalation>),
     Overridden(Arc<Override>),
     Silenced(Box<Silence>),
     Fails(String),
@@ -306,7 +306,8 @@ impl Incident {
         for event in history.escalation_events(&period) {
             let all = event.alerts.iter().map(|it| &history.alerts[*it as usize].0);
             let all = all.filter(|it| own.contains(&it.nflog_hash()));
-            self.events.extend(all.map(|it| (event.at, IncidentEvent::Escalated(it.clone()))));
+            let escalated = |labels: &Labels| IncidentEvent::Escalated(labels.clone(), event.escalation.clone());
+            self.events.extend(all.map(|labels| (event.at, escalated(labels))));
         }
     }
 
@@ -322,7 +323,7 @@ impl Incident {
         self.events.iter_mut().filter_map(|(_, event)| match event {
             IncidentEvent::Fires(labels, _)
             | IncidentEvent::Resolves(labels)
-            | IncidentEvent::Escalated(labels)
+            | IncidentEvent::Escalated(labels, _)
             | IncidentEvent::Acknowledged(labels, _) => Some(labels),
             _ => None,
         })
@@ -479,7 +480,12 @@ impl Incident {
                         ]),
                     )
                 }
-                IncidentEvent::Escalated(labels) => ("escalate", equal_matchers(labels)),
+                IncidentEvent::Escalated(labels, request) => {
+                    let mut fields = vec![("matchers", equal_matchers(labels))];
+                    fields.push(("author", Out::text(&request.created_by)));
+                    fields.extend(request.receiver.iter().map(|name| ("receiver", Out::text(name))));
+                    ("escalate", map(fields))
+                }
                 IncidentEvent::Overridden(it) => {
                     let (starts, until) =
                         (self.offset(it.starts_at).max(offset), self.offset(it.ends_at));

@@ -107,9 +107,12 @@ const ALERT: Command = Command {
         },
         Command {
             more: "Each value is a matcher, as for `alert query`; all must match. It ends the \
-                   acknowledgements of the matching alerts. Later steps keep their spacing. It is \
-                   an error if none of them has a next step.",
-            examples: &[("alert escalate DiskFull -c 'I need help'", "page the next person now")],
+                   acknowledgements of the matching alerts. Later steps keep their spacing. Without \
+                   --to, it is an error if none of them has a next step.",
+            examples: &[
+                ("alert escalate DiskFull -c 'I need help'", "page the next person now"),
+                ("alert escalate DiskFull --to=network-duty", "page another team"),
+            ],
             flags: &[
                 Flag::new("author", Text, "", "Who escalates; defaults to the current user.")
                     .of("NAME")
@@ -117,6 +120,8 @@ const ALERT: Command = Command {
                 Flag::new("comment", Text, "", "A note for the other people on call.")
                     .of("TEXT")
                     .short('c'),
+                Flag::new("to", Text, "", "The receiver to page instead of the next step.")
+                    .of("RECEIVER"),
             ],
             values: values("matchers", "Matchers that select the alerts to escalate."),
             ..Command::new("escalate", "Send the next escalation step of firing alerts now.")

@@ -636,7 +636,7 @@ impl Reader<'_, '_> {
                 found?
             }
             "ack" => on_call::acknowledgement(value)?,
-            "escalate" => on_call::escalation(value)?,
+            "escalate" => on_call::escalation(value, setups)?,
             "override" => on_call::schedule_override(value, begins, setups)?,
             "beat" => on_call::beat(value, setups)?,
             "fails" => receiver(value, Behaviour::Responds(503))?,

@@ -125,9 +125,10 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
             let id = acknowledge(target, name, matchers, *seconds)?;
             silences.insert(format!("ack {name}"), id);
         }
-        Step::Escalate(matchers) => {
+        Step::Escalate { matchers, receiver, author } => {
             let matchers: Vec<Value> = matchers.iter().map(Matcher::json).collect();
-            let body = json!({"matchers": matchers, "createdBy": "scenario"}).to_string();
+            let author = author.as_deref().unwrap_or("scenario");
+            let body = json!({"matchers": matchers, "createdBy": author, "receiver": receiver}).to_string();
             request_text(target, "POST", "/api/v2/escalations", &body, 200)?;
         }
         Step::Override { name, body } => {
@@ -302,7 +303,8 @@ fn filled(text: &str, silences: &Ids) -> String {
 fn describe(step: &Step) -> String {
     match step {
         Step::Acknowledge { name, .. } => format!("acknowledge {name}"),
-        Step::Escalate(_) => "escalate".to_owned(),
+        Step::Escalate { receiver: Some(receiver), .. } => format!("escalate to {receiver}"),
+        Step::Escalate { receiver: None, .. } => "escalate".to_owned(),
         Step::Override { name, .. } => format!("override {name}"),
         Step::EndOverride(name) => format!("end override {name}"),
         Step::Beat(name, labels) => {

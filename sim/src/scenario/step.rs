@@ -34,8 +34,15 @@ pub enum Step {
         /// Its duration; `None` selects the configured one.
         seconds: Option<f64>,
     },
-    /// The next step of the matching alerts is made due.
-    Escalate(Vec<Matcher>),
+    /// Somebody escalates by hand.
+    Escalate {
+        /// They select the alerts.
+        matchers: Vec<Matcher>,
+        /// The receiver to page instead of the next step.
+        receiver: Option<String>,
+        /// The person who escalates, if that matters.
+        author: Option<String>,
+    },
     /// A person takes over a schedule.
     Override {
         /// The override's name in the scenario; the server assigns its id.

@@ -24,6 +24,8 @@ struct Kind {
     fields: &'static str,
     /// Whether it lasts for a period.
     has_period: bool,
+    /// Whether it can name a receiver.
+    has_receiver: bool,
 }
 
 const ACKNOWLEDGEMENT: Kind = Kind {
@@ -32,13 +34,15 @@ const ACKNOWLEDGEMENT: Kind = Kind {
     fields: "comment, createdBy, duration, endsAt, fingerprints, matchers, matcherSets, seenAt, \
              startsAt",
     has_period: true,
+    has_receiver: false,
 };
 
 const ESCALATION: Kind = Kind {
     name: "escalation",
     go_type: "value of type models.PostableEscalation",
-    fields: "comment, createdBy, fingerprints, matchers, matcherSets, seenAt",
+    fields: "comment, createdBy, fingerprints, matchers, matcherSets, receiver, seenAt",
     has_period: false,
+    has_receiver: true,
 };
 
 /// The read-only fields of a listed acknowledgement, which may be posted again.
@@ -54,6 +58,7 @@ struct Raw<'a> {
     ends_at: Option<Stamp>,
     fingerprints: Option<Vec<Cow<'a, str>>>,
     seen_at: Option<Cow<'a, str>>,
+    receiver: Option<Cow<'a, str>>,
     matchers: Option<Vec<RawMatcher<'a>>>,
     matcher_sets: Vec<Vec<RawMatcher<'a>>>,
 }
@@ -63,15 +68,16 @@ pub(in crate::api) fn acknowledgement(
     body: &[u8],
     mode: Mode,
 ) -> Result<AcknowledgementDraft, Refusal> {
-    draft(&ACKNOWLEDGEMENT, body, mode)
+    draft(&ACKNOWLEDGEMENT, body, mode).map(|draft| draft.selection)
 }
 
 /// Reads a posted manual escalation.
 pub(in crate::api) fn escalation(body: &[u8], mode: Mode) -> Result<EscalationDraft, Refusal> {
-    draft(&ESCALATION, body, mode).map(EscalationDraft)
+    draft(&ESCALATION, body, mode)
 }
 
-fn draft(kind: &Kind, body: &[u8], mode: Mode) -> Result<AcknowledgementDraft, Refusal> {
+/// Reads the fields of both requests.
+fn draft(kind: &Kind, body: &[u8], mode: Mode) -> Result<EscalationDraft, Refusal> {
     let refuse = |why: &str| Refusal::Refused(format!("invalid {}: {why}", kind.name));
     let text = lossy(body);
     let mut parser = Parser::new(&text);
@@ -105,7 +111,8 @@ fn draft(kind: &Kind, body: &[u8], mode: Mode) -> Result<AcknowledgementDraft, R
     draft.starts_at = raw.starts_at.map(|it| it.at);
     draft.ends_at = raw.ends_at.map(|it| it.at);
     let fingerprints = raw.fingerprints.as_ref().map(|all| all.iter().map(|it| &**it));
-    limit_to_seen(draft, fingerprints, raw.seen_at.as_deref()).map_err(|why| refuse(&why))
+    let selection = limit_to_seen(draft, fingerprints, raw.seen_at.as_deref()).map_err(|why| refuse(&why))?;
+    Ok(EscalationDraft { selection, receiver: raw.receiver.map(Into::into) })
 }
 
 /// Applies the fields `fingerprints` and `seenAt` of a request or a form to a draft.
@@ -145,6 +152,8 @@ fn read<'a>(kind: &Kind, parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError>
             Ok(())
         } else if key_matches(&key, "seenAt") {
             parser.text(TEXT).map(|text| raw.seen_at = text)
+        } else if kind.has_receiver && key_matches(&key, "receiver") {
+            parser.text(TEXT).map(|text| raw.receiver = text)
         } else if key_matches(&key, "matchers") {
             read_matchers(parser, true).map(|matchers| raw.matchers = matchers)
         } else if key_matches(&key, "matcherSets") {

@@ -436,6 +436,7 @@ impl History {
             | Id::Heartbeat(..)
             | Id::Message(_)
             | Id::Notice(..)
+            | Id::Responder(..)
             | Id::Sender(..)
             | Id::ShortenedSilence(_) => return,
         };

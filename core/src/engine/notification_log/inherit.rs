@@ -118,20 +118,6 @@ pub(super) fn keys_of<'a>(
     receiver.into_iter().flat_map(move |receiver| receiver.log_keys(group_key.clone()))
 }
 
-/// Returns the keys under which the integration of `key` can be notified of an alert.
-pub(in crate::engine) fn keys_like<'a>(
-    config: &'a Config,
-    entry: &'a alert::Entry,
-    key: &'a Key,
-) -> impl Iterator<Item = Key> + 'a {
-    let routes = entry.routes.iter().map(|&route| config.tree.route(route));
-    routes
-        .filter(move |route| {
-            config.can_notify(route, &key.receiver) && config.integration(key).is_some()
-        })
-        .map(move |route| Key { group_key: group_key(route, entry), ..key.clone() })
-}
-
 /// Returns whether two keys are for the same integration of the same receiver.
 pub(in crate::engine) fn is_same_integration(one: &Key, other: &Key) -> bool {
     (&one.receiver, &one.integration, one.index)
@@ -139,6 +125,28 @@ pub(in crate::engine) fn is_same_integration(one: &Key, other: &Key) -> bool {
 }
 
 impl NotificationLog {
+    /// Returns the keys under which the integration of `key` can be notified of an alert.
+    pub(in crate::engine) fn keys_like(&self, state: &StateRef<'_>, entry: &alert::Entry, key: &Key) -> Vec<Key> {
+        let config = state.config;
+        if config.integration(key).is_none() {
+            return Vec::new();
+        }
+        let routes = entry.routes.iter().map(|&route| config.tree.route(route));
+        let like = |route| Key { group_key: group_key(route, entry), ..key.clone() };
+        let own = routes.clone().filter(|route| config.can_notify(route, &key.receiver));
+        let mut keys = Vec::from_iter(own.map(like));
+        let schedules = &config.extensions().schedules;
+        if self.responders.can_notify(schedules, [entry.nflog_hash], &key.receiver) {
+            let kept = routes.map(like).find(|other| other == key);
+            let moved = || like(config.responder_route(&entry.alert.labels, state.now.wall));
+            let added = kept.unwrap_or_else(moved);
+            if !keys.contains(&added) {
+                keys.push(added);
+            }
+        }
+        keys
+    }
+
     /// Returns the receivers that have an entry or pending alerts in a group and that `select`
     /// finds, sorted. Its cost does not grow with the number of people who could be on call.
     pub(in crate::engine) fn receivers_among<'a>(
@@ -165,7 +173,8 @@ impl NotificationLog {
         })
     }
 
-    /// Returns the receivers that the steps of `source` name, and the channels that a group used.
+    /// Returns the receivers that the steps of `source` name, and the channels and responders that
+    /// a group used.
     #[inline]
     fn step_receivers<'a>(
         &self,
@@ -179,6 +188,7 @@ impl NotificationLog {
             .named(source)
             .iter()
             .chain(self.used_channels(config, source, group_key))
+            .chain(self.used_responders(config, source, group_key))
     }
 
     /// Returns the keys under which a group is notified, including those of its escalation steps,
@@ -246,6 +256,29 @@ impl NotificationLog {
         for key in receivers.flat_map(|receiver| keys_of(receiver, from.clone())) {
             if let Some(entry) = self.get(&key).cloned() {
                 self.put_copy(now, &Key { group_key: to.clone(), ..key }, entry);
+            }
+        }
+    }
+
+    /// Copies the entries of a group's steps to another group that continues its escalation. An
+    /// entry that has other alerts there stays, at the price of a repeated step.
+    pub(in crate::engine) fn copy_steps(
+        &mut self,
+        now: Timestamp,
+        config: &Config,
+        source: &str,
+        from: &Arc<str>,
+        to: &Arc<str>,
+    ) {
+        if from == to {
+            return;
+        }
+        let receivers = self.step_receivers(config, source, from).map(|name| config.receiver(name));
+        for old in receivers.flat_map(|receiver| keys_of(receiver, from.clone())) {
+            let new = Key { group_key: to.clone(), ..old.clone() };
+            let Some(entry) = self.get(&old) else { continue };
+            if self.get(&new).is_none_or(|own| own.open().all(|hash| entry.is_open(hash))) {
+                self.put_copy(now, &new, entry.clone());
             }
         }
     }
@@ -333,7 +366,10 @@ impl NotificationLog {
         let mut left: BTreeMap<&str, ByReceiver<'_>> = BTreeMap::new();
         for (key, entry) in groups.without_group(&self.entries) {
             let mut sources = returning.get(&key.group_key).into_iter().flat_map(BTreeMap::keys);
-            if !sources.any(|source| steps.can_notify(source, &key.receiver))
+            let is_own = |source: &&str| {
+                steps.can_notify(source, &key.receiver) || self.is_responder(config, key)
+            };
+            if !sources.any(is_own)
                 && let Some(labels) = group_key::labels(&key.group_key)
             {
                 left.entry(labels)
@@ -356,7 +392,12 @@ impl NotificationLog {
             let channels = on_call.flat_map(|steps| {
                 own.keys().copied().filter(|name| steps.selectable(name).is_some())
             });
-            for (from, entry) in named.chain(channels).filter_map(|name| own.get(name)).flatten() {
+            let schedules = &config.extensions().schedules;
+            let responders = if self.responders.is_empty() { Vec::new() } else { self.responders.receivers(hashes()) };
+            let added = responders.iter().flat_map(|responder| {
+                own.keys().copied().filter(|name| schedules.leads_to(responder, name))
+            });
+            for (from, entry) in named.chain(channels).chain(added).filter_map(|name| own.get(name)).flatten() {
                 if hashes().iter().any(|&hash| entry.is_open(hash) || has(&entry.resolved, hash)) {
                     copies.push((
                         Key { group_key: group_key.clone(), ..(*from).clone() },
@@ -408,7 +449,7 @@ impl NotificationLog {
                         current.timestamp < at && !self.may_be_firing(to, entry.nflog_hash)
                     })
                 };
-                let keys = keys_like(state.config, entry, from).filter(|to| to != from);
+                let keys = self.keys_like(state, entry, from).into_iter().filter(|to| to != from);
                 for to in keys.filter(needs_mark) {
                     marks.entry(to).or_default().push(entry.nflog_hash);
                     marked.push(id);

@@ -11,7 +11,7 @@ use alloc::{
 
 use super::{
     Abandoned, Cause, Change, NotificationLog, REVISION_LIFE_MIN,
-    inherit::{group_key, is_same_integration, keys_like, keys_of},
+    inherit::{group_key, is_same_integration, keys_of},
 };
 use crate::{
     alert,
@@ -141,9 +141,15 @@ impl NotificationLog {
     ) -> Destination {
         let config = state.config;
         let routes = entry.routes.iter().map(|route| config.tree.route(*route));
+        let schedules = &config.extensions().schedules;
+        let responder_route = (self.responders.can_notify(schedules, [entry.nflog_hash], &old.receiver))
+            .then(|| config.responder_route(&entry.alert.labels, state.now.wall).id);
+        let can_notify = |route: &Route| {
+            config.can_notify(route, &old.receiver) || responder_route == Some(route.id)
+        };
         let keeps_receiver = || {
             config.receiver(&old.receiver).is_some_and(|receiver| !receiver.integrations.is_empty())
-                && routes.clone().any(|route| config.can_notify(route, &old.receiver))
+                && routes.clone().any(can_notify)
         };
         // The receiver may have had the whole firing, by another route or integration.
         let has_got = |key: &Key| {
@@ -162,13 +168,13 @@ impl NotificationLog {
                 let is_delivered = self.get(key).is_some_and(|last| last.fires(entry.nflog_hash));
                 !is_delivered && !has_got(key) && !is_pending(key)
             };
-            let own = routes.clone().filter(|route| config.can_notify(route, &old.receiver));
+            let own = routes.clone().filter(|route| can_notify(route));
             let keys = own
                 .flat_map(|route| keys_of(config.receiver(&old.receiver), group_key(route, entry)));
             let keys = Vec::from_iter(keys.filter(|key| is_pending(old) && lacks_page(key)));
             return if keys.is_empty() { Destination::Nowhere } else { Destination::Keys(keys) };
         }
-        let keys = Vec::from_iter(keys_like(config, entry, old));
+        let keys = self.keys_like(state, entry, old);
         if keys.contains(old) {
             return Destination::Keys([old.clone()].into());
         }

@@ -424,7 +424,7 @@ impl Notifier {
         let successors = match group.and_then(|group| cx.state.groups.get(group)) {
             Some(group) if duties.is_off_duty => {
                 let source = &cx.state.config.tree.route(group.route).receiver;
-                due::successor_keys(cx, source, key, since)
+                due::successor_keys(cx, source, &cx.log.responders_of(key), key, since)
             }
             None if self.fallbacks.is_off_duty(cx, key) => {
                 self.fallbacks.successor_keys(cx, key).unwrap_or_default()

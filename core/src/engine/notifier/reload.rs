@@ -49,15 +49,13 @@ impl Notifier {
 
     /// Moves a delivery and its pending pages to the key that its group has now.
     fn follow_group(&mut self, cx: &mut Context<'_>, id: DeliveryId) {
-        let config = cx.state.config;
         let plan = self.deliveries.plan(id).expect("the caller has found the delivery");
         let old = plan.log_key.clone();
-        let Some(group) = self.open[id].group.and_then(|group| cx.state.groups.get(group)) else {
-            return;
-        };
+        let Some(group_id) = self.open[id].group else { return };
+        let Some(group) = cx.state.groups.get(group_id) else { return };
         // The reload may have given the ID of a removed group to another one.
         let is_same_group = group.labels == plan.notification.group_labels
-            && config.can_notify(config.tree.route(group.route), &old.receiver);
+            && cx.can_notify(group_id, group, &old.receiver);
         let new = Key { group_key: group.key.clone(), ..old.clone() };
         if !is_same_group || self.open.is_open(&new) {
             return;

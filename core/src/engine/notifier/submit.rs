@@ -213,7 +213,7 @@ impl Notifier {
     ) {
         let config = cx.state.config;
         // Only steps, the retries after receipts, and calls under a limit give way.
-        let may_yield = config.extensions().has_steps()
+        let may_yield = cx.schedule().has_steps()
             || !cx.records.messages().is_empty()
             || !config.limits.is_empty();
         if !may_yield {

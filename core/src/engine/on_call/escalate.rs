@@ -6,13 +6,15 @@ use core::iter;
 use super::{acknowledge, evidence};
 use crate::{
     alert::firing::{Evidence, POST_SPREAD},
+    config::Config,
     engine::{context::Context, dispatcher, state::Hold},
     id::{AlertId, GroupId},
     nflog::hashes::sorted,
     on_call::{
         Acknowledgement, AcknowledgementError, EscalatedStep, EscalationDraft, EscalationError,
-        ManualEscalation, acknowledgement::ACKNOWLEDGED_ALERTS_MAX, manual::MANUAL_ESCALATIONS_MAX,
+        ManualEscalation, acknowledgement::ACKNOWLEDGED_ALERTS_MAX, manual::{MANUAL_ESCALATIONS_MAX, Move}, responder::RESPONDERS_MAX,
     },
+    route::Route,
 };
 
 /// A manual escalation and its effects.
@@ -32,6 +34,19 @@ struct Unmuted {
 impl Unmuted {
     /// Returns an alert's groups in which it is not muted, each with its receiver that has steps.
     fn sources<'c>(&mut self, cx: &mut Context<'c>, id: AlertId) -> Vec<(&'c Arc<str>, GroupId)> {
+        let extensions = cx.state.config.extensions();
+        self.groups(cx, id, |route| extensions.escalates(&route.receiver))
+    }
+
+    /// Returns whether an alert is unmuted in the group that notifies its responders.
+    fn reaches_responders(&mut self, cx: &mut Context<'_>, id: AlertId) -> bool {
+        let labels = &cx.state.alert(id).alert.labels;
+        let own = cx.state.config.responder_route(labels, cx.state.now.wall).id;
+        !self.groups(cx, id, |route| route.id == own).is_empty()
+    }
+
+    /// Returns the groups of some of an alert's routes in which it is not muted, with the receivers.
+    fn groups<'c>(&mut self, cx: &mut Context<'c>, id: AlertId, is_wanted: impl Fn(&Route) -> bool) -> Vec<(&'c Arc<str>, GroupId)> {
         let config = cx.state.config;
         let now = cx.state.now.wall;
         let entry = cx.state.alert(id);
@@ -44,7 +59,7 @@ impl Unmuted {
         for route in routes.iter().map(|route| config.tree.route(*route)) {
             let Some(group) = cx.state.groups.find(route, &labels) else { continue };
             let preview = || dispatcher::preview(&mut cx.state, cx.log, config, group, now).alerts;
-            if config.extensions().escalates(&route.receiver)
+            if is_wanted(route)
                 && self.by_group.entry(group).or_insert_with(preview).binary_search(&id).is_ok()
             {
                 sources.push((&route.receiver, group));
@@ -54,12 +69,12 @@ impl Unmuted {
     }
 }
 
-/// Ends the acknowledgements of the matching alerts that have a next step, and makes that due. The
-/// other alerts stay as they are.
+/// Pages the draft's receiver for the unmuted matching alerts, or else makes their next step due,
+/// and ends their acknowledgements. The other alerts stay as they are.
 pub(in crate::engine) fn create(
     cx: &mut Context<'_>,
     id: Arc<str>,
-    EscalationDraft(draft): &EscalationDraft,
+    EscalationDraft { selection: draft, receiver }: &EscalationDraft,
 ) -> Result<Created, EscalationError> {
     draft.check_texts()?;
     if cx.records.manual_escalations().len() >= MANUAL_ESCALATIONS_MAX {
@@ -72,18 +87,18 @@ pub(in crate::engine) fn create(
     if selected.len() > ACKNOWLEDGED_ALERTS_MAX {
         return Err(AcknowledgementError::TooManyAlerts(selected.len()).into());
     }
+    if let Some(receiver) = receiver {
+        check_receiver(config, receiver)?;
+        if cx.records.responders().len() + selected.len() > RESPONDERS_MAX {
+            return Err(EscalationError::TooManyResponders);
+        }
+    }
     let mut unmuted = Unmuted::default();
     let mut moves = Vec::new();
     let mut steps = Vec::new();
     let mut obstacle = None;
     for &id in &selected {
-        let sources = unmuted.sources(cx, id);
-        let entry = cx.state.alert(id);
-        let schedule = cx.schedule();
-        let hash = entry.nflog_hash;
-        let alert = &entry.alert;
-        let members = |group| cx.state.members(group).iter().map(|member| cx.state.alert(*member));
-        let sources = sources.into_iter().map(|(source, group)| (source, move || members(group)));
+        let hash = cx.state.alert(id).nflog_hash;
         // A form that is submitted twice must not skip a step.
         let earlier = cx.records.manual_escalations();
         let is_outdated = draft.seen_at.is_some_and(|seen_at| {
@@ -91,18 +106,27 @@ pub(in crate::engine) fn create(
         });
         if is_outdated {
             obstacle = Some(EscalationError::Outdated);
-        } else if let Some((next, moved)) = schedule.next_by_hand(sources, hash, alert) {
-            moves.push((hash, moved));
-            steps.extend(next.into_iter().map(|receiver| EscalatedStep {
-                fingerprint: entry.fingerprint,
-                person: schedule.roster().paged_by(&receiver, now).person,
-                receiver,
-            }));
-        } else if obstacle.is_none() {
-            // If the alert has a next step once its muted groups count too, the mute is the reason.
-            let all =
-                entry.routes.iter().map(|route| (&config.tree.route(*route).receiver, iter::empty));
-            obstacle = schedule.next_by_hand(all, hash, alert).map(|_| EscalationError::Muted);
+            continue;
+        }
+        let next = match receiver {
+            None => next_step(cx, &mut unmuted, id, &draft.created_by),
+            Some(receiver) if unmuted.reaches_responders(cx, id) => {
+                Ok(([receiver.clone()].into(), Move::default()))
+            }
+            Some(_) => Err(EscalationError::Muted),
+        };
+        match next {
+            Ok((receivers, moved)) => {
+                moves.push((hash, moved));
+                steps.extend(receivers.into_iter().map(|receiver| EscalatedStep {
+                    fingerprint: cx.state.alert(id).fingerprint,
+                    person: cx.schedule().roster().paged_by(&receiver, now).person,
+                    receiver,
+                }));
+            }
+            // Any other reason says more.
+            Err(EscalationError::NoNextStep) => {}
+            Err(reason) => obstacle = obstacle.or(Some(reason)),
         }
     }
     if moves.is_empty() {
@@ -119,12 +143,13 @@ pub(in crate::engine) fn create(
         created_by: draft.created_by.clone(),
         comment: draft.comment.clone(),
         at: now,
+        receiver: receiver.clone(),
         moves: sorted(moves),
     });
     // The escalation is written before the acknowledgements end: a peer that has only the end of an
     // acknowledgement pages its author.
     cx.records.write_manual_escalation(&record, config.extensions().steps.longest);
-    start_counts(cx, &record);
+    start(cx, &record);
     let hashes = Vec::from_iter(record.moves.iter().map(|(hash, _)| *hash));
     let ended = end_acknowledgements(cx, &hashes);
     // A post with an earlier start must not bring back an acknowledgement, or an older count.
@@ -132,6 +157,43 @@ pub(in crate::engine) fn create(
         evidence::apply(cx.records, now, hash, Evidence::Escalated);
     }
     Ok(Created { record, steps, ended })
+}
+
+fn check_receiver(config: &Config, name: &Arc<str>) -> Result<(), EscalationError> {
+    let receiver =
+        config.receiver(name).ok_or_else(|| EscalationError::UnknownReceiver(name.clone()))?;
+    if receiver.integrations.is_empty() && config.extensions().schedules.target(name).is_none() {
+        return Err(EscalationError::EmptyReceiver(name.clone()));
+    }
+    Ok(())
+}
+
+/// Returns the receivers of an alert's next step for an `author`, and the move that makes it due.
+fn next_step(
+    cx: &mut Context<'_>,
+    unmuted: &mut Unmuted,
+    id: AlertId,
+    author: &str,
+) -> Result<(Vec<Arc<str>>, Move), EscalationError> {
+    let sources = unmuted.sources(cx, id);
+    let (state, schedule) = (&cx.state, cx.schedule());
+    let entry = state.alert(id);
+    let members = |group| state.members(group).iter().map(|member| state.alert(*member));
+    let next = |author| {
+        let sources = sources.iter().map(|&(source, group)| (source, move || members(group)));
+        schedule.next_by_hand(sources, entry.nflog_hash, &entry.alert, author)
+    };
+    next(Some(author)).ok_or_else(|| {
+        let routes = entry.routes.iter().map(|route| state.config.tree.route(*route));
+        let with_muted = routes.map(|route| (&route.receiver, iter::empty));
+        if next(None).is_some() {
+            EscalationError::OnlyAuthor
+        } else if schedule.next_by_hand(with_muted, entry.nflog_hash, &entry.alert, None).is_some() {
+            EscalationError::Muted
+        } else {
+            EscalationError::NoNextStep
+        }
+    })
 }
 
 /// Ends the active acknowledgements of the alerts with these hashes, and returns them.
@@ -149,10 +211,17 @@ fn end_acknowledgements(cx: &mut Context<'_>, hashes: &[u64]) -> Vec<Acknowledge
     ended
 }
 
-/// Starts the counts of the alerts of a new manual escalation that wait for their first flush.
-pub(in crate::engine) fn start_counts(cx: &mut Context<'_>, escalation: &ManualEscalation) {
+/// Adds the responders of a new manual escalation, or starts the counts of those of its alerts that
+/// wait for their first flush.
+pub(in crate::engine) fn start(cx: &mut Context<'_>, escalation: &ManualEscalation) {
     let now = cx.state.now.wall;
     if now > escalation.at + POST_SPREAD {
+        return;
+    }
+    if let Some(receiver) = &escalation.receiver {
+        for (hash, _) in &escalation.moves {
+            cx.records.add_responder(escalation.at, *hash, receiver);
+        }
         return;
     }
     let is_escalated =

@@ -7,15 +7,15 @@
 //! group for its next step.
 //!
 //! A step to an `on_call` receiver is also for the channel that it selects now. If the route's own
-//! receiver is one, its person gets a step without a delay.
+//! receiver is one, its person gets a step without a delay. So does a responder.
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::{mem::take, time::Duration};
 
-use super::counts::{
+use super::{time_intervals, counts::{
     end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, share_in_group,
     update_count, was_stopped_late,
-};
+}};
 use crate::{
     alert::{self, firing::POST_SPREAD},
     config::{Config, Receiver},
@@ -106,11 +106,9 @@ impl Escalator {
     }
 
     /// Checks all groups at the next timeout.
-    pub(super) fn recheck(&mut self, now: Instant, config: &Config) {
-        if config.extensions().has_steps() {
-            self.recheck_at = Some(now);
-            self.rechecked = Rechecked::All;
-        }
+    pub(super) fn recheck(&mut self, now: Instant) {
+        self.recheck_at = Some(now);
+        self.rechecked = Rechecked::All;
     }
 
     /// Checks the groups of some alerts no later than `at`.
@@ -122,7 +120,7 @@ impl Escalator {
     }
 
     /// Takes the next group that may have a step due.
-    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>) -> Option<GroupId> {
+    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>, records: &OnCallStore) -> Option<GroupId> {
         let now = state.now.instant;
         // The start delay applies to steps as it does to flushes.
         if now < state.groups.start_at() {
@@ -134,38 +132,28 @@ impl Escalator {
             return None;
         }
         if self.recheck_at.take_if(|at| *at <= now).is_some() {
-            self.wake_rechecked(state);
+            self.wake_rechecked(state, records);
         }
         // A reload may have removed a group, or given its ID to another.
-        let escalates = |id: &GroupId| {
-            state.groups.get(*id).is_some_and(|group| {
-                let receiver = &state.config.tree.route(group.route).receiver;
-                state.config.extensions().escalates(receiver)
-            })
-        };
-        core::iter::from_fn(|| self.timers.pop_due(now)).map(|(_, id)| id).find(escalates)
+        let mut due = core::iter::from_fn(|| self.timers.pop_due(now)).map(|(_, id)| id);
+        due.find(|id| escalates(state, records, *id))
     }
 
     /// Makes the timers of the groups due whose steps may have moved.
-    fn wake_rechecked(&mut self, state: &mut StateRef<'_>) {
+    fn wake_rechecked(&mut self, state: &mut StateRef<'_>, records: &OnCallStore) {
         let now = state.now.instant;
         let config = state.config;
-        let escalating = |id| {
-            let route = config.tree.route(id);
-            config.extensions().escalates(&route.receiver).then_some(route)
-        };
         let Rechecked::Alerts(moved) = take(&mut self.rechecked) else {
-            for (id, group) in state.groups.iter() {
-                if escalating(group.route).is_some() {
-                    self.timers.set(id, now);
-                }
+            for (id, _) in state.groups.iter().filter(|(id, _)| escalates(state, records, *id)) {
+                self.timers.set(id, now);
             }
             return;
         };
         let mut groups = BTreeSet::new();
         for (_, alert) in state.alerts.iter().filter(|(_, alert)| moved.contains(&alert.nflog_hash))
         {
-            let routes = alert.routes.iter().copied().filter_map(escalating);
+            let routes = alert.routes.iter().map(|route| config.tree.route(*route));
+            let routes = routes.filter(|route| may_have_steps(config, records, route, alert));
             groups.extend(routes.filter_map(|route| state.groups.find(route, &alert.alert.labels)));
         }
         for id in groups {
@@ -191,19 +179,30 @@ impl Escalator {
         let extensions = config.extensions();
         let is_on_call = extensions.schedules.target(source).is_some();
         let evaluation = Evaluation { config, group: id, group_key, flush, occasion, is_on_call };
-        evaluation.update_counts(cx);
+        for hash in evaluation.update_counts(cx) {
+            self.recheck_soon(cx.state.now.instant, hash);
+        }
 
         let mut steps = evaluation.find_steps(cx);
         let named = match occasion {
             Occasion::Flush => extensions.steps.named(source),
             Occasion::Timer => &steps.overdue,
         };
+        let responders = cx.responders(id);
         let mut channels = Vec::new();
-        if !extensions.schedules.is_empty() {
-            let next_handoff = add_channels(cx, group_key, flush, occasion, &mut channels);
-            steps.next_at = earliest(steps.next_at, next_handoff);
-            channels.retain(|channel| !named.contains(channel));
+        if !responders.is_empty() && occasion == Occasion::Flush {
+            evaluation.renew_responders(cx);
+            let earlier = cx.log.used_responders(config, source, group_key);
+            channels.extend(responders.iter().chain(earlier).filter(|it| *it != source).cloned());
         }
+        if !extensions.schedules.is_empty() {
+            let next_handoff =
+                add_channels(cx, group_key, flush, occasion, &responders, &mut channels);
+            steps.next_at = earliest(steps.next_at, next_handoff);
+        }
+        channels.sort_unstable();
+        channels.dedup();
+        channels.retain(|channel| !named.contains(channel));
 
         match evaluation.next_timer(&cx.state, &steps, &channels) {
             Some(at) => self.timers.set(id, at),
@@ -263,12 +262,12 @@ impl Escalator {
     }
 
     /// Checks the groups of an alert, except those whose first flush will do so.
-    pub(super) fn check_groups(&mut self, state: &mut StateRef<'_>, id: AlertId) {
+    pub(super) fn check_groups(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
         let now = state.now;
         let config = state.config;
         let alert = state.alerts.get(id).expect("it was just posted");
         for route in alert.routes.iter().map(|route| config.tree.route(*route)) {
-            if config.extensions().escalates(&route.receiver)
+            if may_have_steps(config, records, route, alert)
                 && let Some(group) = state.groups.find(route, &alert.alert.labels)
                 && state.groups.has_flushed(group)
             {
@@ -285,8 +284,10 @@ impl Escalator {
 }
 
 impl Evaluation<'_> {
-    /// Starts, stops and shares the counts of the group's firing alerts.
-    fn update_counts(&self, cx: &mut Context<'_>) {
+    /// Starts, stops and shares the counts of the group's firing alerts. Returns the alerts whose
+    /// count has passed to another route.
+    fn update_counts(&self, cx: &mut Context<'_>) -> Vec<u64> {
+        let passed = time_intervals::pass_on_counts(cx, self.group, self.flush.route);
         let state = &cx.state;
         let now = state.now.wall;
         let source = &self.flush.route.receiver;
@@ -318,6 +319,16 @@ impl Evaluation<'_> {
         let escalations = self.config.extensions().steps.escalations(source);
         if escalations.iter().any(|escalation| escalation.is_per_group) {
             share_in_group(state, cx.records, self.flush);
+        }
+        passed
+    }
+
+    /// Keeps the records of responders for as long as their alerts fire, muted or not.
+    fn renew_responders(&self, cx: &mut Context<'_>) {
+        let now = cx.state.now.wall;
+        let members = cx.state.members(self.group).iter().map(|member| cx.state.alert(*member));
+        for entry in members.filter(|entry| !entry.alert.is_resolved(now)) {
+            cx.records.renew_responders(now, entry.nflog_hash);
         }
     }
 
@@ -387,7 +398,7 @@ impl Evaluation<'_> {
         let source = &self.flush.route.receiver;
         let mut steps = Steps::default();
         for alert in firing(&cx.state, self.flush) {
-            for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
+            for step in cx.steps(source, alert.nflog_hash, &alert.alert) {
                 if step.due_at > cx.state.now.wall {
                     steps.next_at = earliest(steps.next_at, Some(step.due_at));
                     continue;
@@ -430,6 +441,20 @@ impl Evaluation<'_> {
     }
 }
 
+/// Returns whether a group exists and can have steps: those of its receiver, or of a responder.
+#[inline]
+pub(in crate::engine) fn escalates(state: &StateRef<'_>, records: &OnCallStore, id: GroupId) -> bool {
+    let Some(group) = state.groups.get(id) else { return false };
+    state.config.extensions().escalates(&state.config.tree.route(group.route).receiver)
+        || !state.responders(records.responders(), id).is_empty()
+}
+
+/// Returns whether an alert can have steps on one of its routes.
+fn may_have_steps(config: &Config, records: &OnCallStore, route: &Route, alert: &alert::Entry) -> bool {
+    config.extensions().escalates(&route.receiver)
+        || records.responders().of(alert.nflog_hash).next().is_some()
+}
+
 /// Returns whether a timer is to submit a step. A step whose receipt has failed is left to the next
 /// flush; otherwise each reload and each later step would ring the phone again.
 fn is_unsent(cx: &Context<'_>, key: &Key, hash: u64, due_at: Timestamp) -> bool {
@@ -469,14 +494,15 @@ fn add_channels(
     group_key: &Arc<str>,
     flush: &Flush<'_>,
     occasion: Occasion,
+    responders: &[Arc<str>],
     channels: &mut Vec<Arc<str>>,
 ) -> Option<Timestamp> {
     let config = cx.state.config;
-    let schedule = cx.schedule();
+    let schedule = cx.schedule().with(responders);
     let source = &flush.route.receiver;
     let roster = schedule.roster();
     let receivers = schedule.on_call_receivers(source);
-    let selected = receivers.iter().flat_map(|receiver| roster.selected(receiver, schedule.now));
+    let selected = receivers.clone().flat_map(|receiver| roster.selected(receiver, schedule.now));
     let is_overdue = |key: Key| {
         let entry = cx.log.get(&key);
         let recipient =
@@ -498,9 +524,7 @@ fn add_channels(
             channels.extend(overdue.map(|receiver| receiver.name.clone()));
         }
     }
-    channels.sort_unstable();
-    channels.dedup();
-    receivers.iter().filter_map(|receiver| roster.next_selection(receiver, schedule.now)).min()
+    receivers.filter_map(|receiver| roster.next_selection(receiver, schedule.now)).min()
 }
 
 /// Returns the unmuted alerts of a group for one of its receivers. The receiver of a step gets
@@ -513,7 +537,8 @@ pub(in crate::engine) fn select(
 ) -> Vec<AlertId> {
     let now = cx.state.now.wall;
     let config = cx.state.config;
-    let schedule = cx.schedule();
+    let responders = cx.responders(id);
+    let schedule = cx.schedule().with(&responders);
     let Some(group) = cx.state.groups.get(id) else { return Vec::new() };
     let route = config.tree.route(group.route);
     let group_key = group.key.clone();

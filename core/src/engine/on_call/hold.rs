@@ -90,7 +90,7 @@ fn first_round(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Duratio
 /// has started, that is an estimate.
 fn last_step_ahead(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Timestamp> {
     let now = cx.state.now.wall;
-    let steps = cx.schedule().steps(&route.receiver, entry.nflog_hash, &entry.alert);
+    let steps = cx.schedule().counted_steps(&route.receiver, entry.nflog_hash, &entry.alert);
     if steps.is_empty() {
         return Some(now + first_round(cx, route, entry)?.max(READINESS_RECHECK));
     }

@@ -1,4 +1,4 @@
-//! Chooses the step that a manual escalation makes due, and finds the request behind a step.
+//! The steps that manual escalations make due, add or skip, and the request behind a step.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{ops::RangeInclusive, time::Duration};
@@ -35,7 +35,8 @@ struct Ahead<'a> {
 impl<'a> Schedule<'a> {
     /// Returns the receivers of an alert's next step under some `sources`, and the move that makes
     /// it due now. That is the first step which the alert has not reached, or else the next one of
-    /// its count. Acknowledgements are taken to end, and a count that does not run to start.
+    /// its count, unless it would page only the `author`. Acknowledgements are taken to end, and a
+    /// count that does not run to start.
     ///
     /// Each source comes with the alerts of the group, which matter before the alert's first flush.
     pub(crate) fn next_by_hand<'g, G: Iterator<Item = &'g Entry>>(
@@ -43,6 +44,7 @@ impl<'a> Schedule<'a> {
         sources: impl Iterator<Item = (&'a Arc<str>, impl Fn() -> G)>,
         hash: u64,
         alert: &'a Alert,
+        author: Option<&str>,
     ) -> Option<(Vec<Arc<str>>, Move)> {
         let mut ahead = Vec::new();
         for (source, group) in sources {
@@ -58,7 +60,10 @@ impl<'a> Schedule<'a> {
                 ahead.extend(progress.ahead(escalation));
             }
         }
-        let next = ahead.iter().min_by_key(|it| (it.was_reached, it.wait, it.moved))?;
+        let is_help =
+            |step: &&Ahead<'_>| author.is_none_or(|author| !self.pages_only(step.receiver, author));
+        let next =
+            ahead.iter().filter(is_help).min_by_key(|it| (it.was_reached, it.wait, it.moved))?;
         let passed = ahead.iter().filter(|it| it.wait < next.wait);
         let from = passed.map(|it| it.moved.to).fold(next.moved.to, Ord::min);
         let receivers = ahead.iter().filter(|it| it.wait == next.wait);
@@ -70,6 +75,11 @@ impl<'a> Schedule<'a> {
     /// alert whose count it has taken over.
     pub(crate) fn request_of(&self, hash: u64, step: &DueStep) -> Option<&'a ManualEscalation> {
         let manual = Some(self.records.manual_escalations()).filter(|it| it.len() > 0)?;
+        if step.is_responder {
+            let requests = manual.since(hash, Timestamp::EPOCH).map(|(_, request)| &**request);
+            let own = requests.filter(|request| request.receiver.as_ref() == Some(&step.receiver));
+            return own.max_by_key(|request| (request.at, &request.id));
+        }
         let counts = self.records.counts(hash).filter_map(|(_, count, _)| {
             let own = self.start(hash, count.since?);
             Some([Some((hash, own)), count.inherited(own).map(|it| (it.alert, it.to))])
@@ -77,6 +87,50 @@ impl<'a> Schedule<'a> {
         let all = counts.flatten().flatten().flat_map(|(alert, start)| manual.since(alert, start));
         let own = all.filter(|(it, _)| it.to == step.position);
         own.map(|it| &*it.1).max_by_key(|it| (it.at, &it.id)).filter(|_| !step.is_first())
+    }
+
+    /// Returns a step for each active responder of an alert. Like the page of a person on call, it
+    /// is due again when an acknowledgement ends.
+    pub(crate) fn responder_steps(&self, hash: u64) -> impl Iterator<Item = DueStep> {
+        let all = self.records.responders().of(hash);
+        all.filter(|(_, responder)| responder.is_active()).map(move |(receiver, responder)| {
+            let since = self.start(hash, responder.added_at);
+            let due_at = if self.is_call_for_help(hash, since) {
+                since.min(responder.added_at)
+            } else {
+                since
+            };
+            DueStep { due_at, is_responder: true, ..DueStep::new(receiver, since, Duration::ZERO) }
+        })
+    }
+
+    /// Returns whether a manual escalation has ended the acknowledgement that lasted `until` a
+    /// time. Whoever calls for help is not paged by that end.
+    pub(super) fn is_call_for_help(&self, hash: u64, until: Timestamp) -> bool {
+        self.records.manual_escalations().since(hash, until).any(|(_, request)| request.at == until)
+    }
+
+    /// Returns whether a manual escalation has gone past a step that would page only its author.
+    /// After a handoff, the step is due for the successor.
+    pub(super) fn is_skipped(
+        &self,
+        hash: u64,
+        (count, start): (Count, Timestamp),
+        step: &DueStep,
+    ) -> bool {
+        let manual = self.records.manual_escalations();
+        let inherited = count.inherited(start).map(|moved| manual.since(moved.alert, moved.to));
+        manual.since(hash, start).chain(inherited.into_iter().flatten()).any(|(moved, request)| {
+            moved.passes(step.position) && self.pages_only(&step.receiver, &request.created_by)
+        })
+    }
+
+    /// Returns whether a receiver notifies nobody but one person now.
+    fn pages_only(&self, receiver: &Arc<str>, person: &str) -> bool {
+        let roster = self.roster();
+        let mut chain = roster.selected(receiver, self.now).chain([receiver]);
+        roster.paged_by(receiver, self.now).person.is_some_and(|it| it.eq_ignore_ascii_case(person))
+            && chain.all(|name| !self.escalations.team_channels.contains(name))
     }
 
     /// Returns the progress that a new alert will take over: that of the furthest unattended alert

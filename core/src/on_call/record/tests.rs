@@ -54,6 +54,35 @@ fn a_manual_escalation_is_read_and_written_with_and_without_positions() {
 }
 
 #[test]
+fn a_manual_escalation_to_a_receiver_is_read_and_written() {
+    let texts = [
+        ("matchers", "{team=\"db\"}"),
+        ("author", "ann"),
+        ("comment", "help"),
+        ("receiver", "network-duty"),
+        ("alerts", "000000000000000a"),
+        ("leads", "0000000000000000"),
+    ];
+    let content = read("campana/manual-escalation", "-", &[("at", 7)], &texts);
+    let Content::ManualEscalation(escalation) = &content else { panic!("{content:?}") };
+    assert_eq!(escalation.receiver.as_deref(), Some("network-duty"));
+    assert_eq!(escalation.moves, [(10, Move::default())]);
+}
+
+#[test]
+fn a_responder_is_read_and_written_before_and_after_its_end() {
+    let (kind, hash) = ("campana/responder", "000000000000000a");
+    let [added_at, at, seen_at] = [1, 2, 3].map(Timestamp::from_nanos);
+    let active = read(kind, hash, &[("added", 1)], &[]);
+    assert_eq!(active, Content::Responder(Responder { added_at, end: None }));
+
+    let times = [("added", 1), ("ended", 2), ("seen", 3)];
+    let ended = read(kind, hash, &times, &[("cause", "resolved"), ("status", "unsent")]);
+    let end = Some(End::new(at, seen_at, Cause::Resolved));
+    assert_eq!(ended, Content::Responder(Responder { added_at, end }));
+}
+
+#[test]
 fn an_inherited_escalation_is_read_and_written() {
     let times = [("not-before", 0), ("group-since", 2), ("group-for", 3), ("group-moved-to", 1)];
     let hash = "000000000000000a";

@@ -95,6 +95,7 @@ pub(super) fn form(
     filter: &[Matcher],
     firing: &[&Entry],
     action: &str,
+    receiver: Option<&str>,
 ) -> Markup {
     let shown: BTreeSet<u64> = firing.iter().map(|it| it.nflog_hash).collect();
     let others = cx.view.alerts.iter().map(|(_, entry)| entry);
@@ -140,7 +141,12 @@ pub(super) fn form(
             } @else {
                 input type="hidden" name="escalate" value="now";
                 div.acts { button.main.escalate type="submit" { bdi { (button) } } }
-                p.soft { "Ends any acknowledgement, and sends the next step without its wait." }
+                @if let Some(receiver) = receiver {
+                    input type="hidden" name="receiver" value=(receiver);
+                    p.soft { "Ends any acknowledgement, and pages this receiver at once." }
+                } @else {
+                    p.soft { "Ends any acknowledgement, and sends the next step without its wait." }
+                }
             }
         }
     }
@@ -170,7 +176,7 @@ fn next_by_hand(cx: Context<'_>, ids: &[AlertId], allowed: &[&Entry]) -> Option<
     let hashes = BTreeSet::from_iter(allowed.iter().map(|it| it.nflog_hash));
     let entries = ids.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
     let entries = entries.filter(|it| hashes.contains(&it.1.nflog_hash));
-    let next = entries.map(|(id, it)| cx.view.next_by_hand(id, it, cx.now));
+    let next = entries.map(|(id, it)| cx.view.next_by_hand(id, it, cx.user(), cx.now));
     let next = Vec::from_iter(next.filter(|it| !it.is_empty()));
     let receivers = BTreeSet::from_iter(next.iter().flatten());
     let names = BTreeSet::from_iter(receivers.iter().map(|it| people::paged_by(cx, it, cx.now)));

@@ -177,8 +177,9 @@ impl Timeline<'_> {
             }
             AnyEvent::Escalation(event) => {
                 let alerts = Vec::from_iter(event.alerts.iter().map(|it| self.alert(*it)));
-                let ManualEscalation { created_by, comment, .. } = &*event.escalation;
-                ("escalated", format!("{} {}", alerts.join("; "), byline(created_by, comment)))
+                let ManualEscalation { created_by, comment, receiver, .. } = &*event.escalation;
+                let to = receiver.as_ref().map(|name| format!(" to {name}")).unwrap_or_default();
+                ("escalated", format!("{}{to} {}", alerts.join("; "), byline(created_by, comment)))
             }
             AnyEvent::Override(event) => {
                 let Override { person, schedule, starts_at, ends_at, created_by, .. } =

@@ -39,7 +39,7 @@ pub(super) fn sections() -> Vec<Section> {
             typed("resolve", "alerts", "Resolves all posted alerts that have this name or these labels."),
             typed("silence", "silence", "Creates a silence."),
             typed("ack", "ack", "Acknowledges the matching alerts that fire."),
-            typed("escalate", "strings", "Makes the next escalation step of the matching alerts due."),
+            typed("escalate", "escalate", "Makes the next escalation step of the matching alerts due, or pages a receiver for them."),
             typed("beat", "beat", "Sends a beat. The heartbeat can go missing in this test."),
             typed("override", "test_override", "Puts a person on call."),
             typed("expire", "string", "Ends the silence, acknowledgement or override with this name."),
@@ -67,6 +67,11 @@ pub(super) fn sections() -> Vec<Section> {
             typed("name", "string", "Name that `expire` refers to.").or_derived("the matchers"),
             typed("matchers", "strings", "Matchers that select the firing alerts, such as `team=\"db\"`.").required(),
             typed("for", "duration", "Duration of the acknowledgement.").or_derived("`acknowledgements.duration`"),
+        ]),
+        Section::new("test_escalation", "An escalation by hand.", vec![
+            typed("matchers", "strings", "Matchers that select the firing alerts, such as `team=\"db\"`.").required(),
+            typed("receiver", "string", "The receiver to page.").or_derived("the next step"),
+            typed("author", "string", "The person who escalates. Steps that would page only them are skipped."),
         ]),
         Section::new("test_override", "An override to create. It needs `for` or `until`.", vec![
             typed("name", "string", "Name that `expire` refers to.").or_derived("the person"),

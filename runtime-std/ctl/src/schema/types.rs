@@ -81,6 +81,7 @@ pub(super) const TYPES: &[Type] = &[
     union("test_extensions", &["string", "extensions_file"], "The path of an extensions file, or the extensions themselves."),
     union("reload", &["test_config", "test_reload"], "A configuration, or a map with `config` and `extensions`."),
     union("ack", &["strings", "test_acknowledgement"], "Matchers, or a map with `matchers` and the acknowledgement's name and duration."),
+    union("escalate", &["strings", "test_escalation"], "Matchers, or a map with `matchers` and the escalation's receiver and author."),
     union("beat", &["string", "test_beat"], "The name of a heartbeat, or a map with `name` and `labels`."),
     union("alert", &["string", "map of string", "test_alert"], "An alert name, a map of labels, or a map with `labels`, `annotations` and `for`."),
     union("alerts", &["alert", "list of alert"], "One alert, or a list of alerts."),

@@ -1,4 +1,4 @@
-//! The events `ack`, `beat` and `override`, and the people of expectations.
+//! The events `ack`, `escalate`, `beat` and `override`, and the people of expectations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use campana_core::{
     yaml::{Cursor, Value},
 };
 
-use super::{fields, matchers, moment, pairs, span, texts};
+use super::{check_receivers, fields, matchers, moment, pairs, span, texts};
 use crate::scenario::{
     AlertSpec, Scenario, Setup, Step,
     time::{duration_text, rfc3339_text, shifted},
@@ -17,22 +17,37 @@ use crate::scenario::{
 
 /// Reads an acknowledgement: only matchers, or a map with matchers, a name and a duration.
 pub(super) fn acknowledgement(value: &Cursor<'_>) -> Option<Step> {
-    let (texts, fields) = match &value.node.value {
-        Value::Map(_) => {
-            let fields = fields(value, &["name", "matchers", "for"]);
-            (fields.get("matchers").map(texts).unwrap_or_default(), fields)
-        }
-        _ => (texts(value), BTreeMap::new()),
-    };
+    let (texts, fields) = matchers_and_fields(value, &["name", "matchers", "for"]);
     let matchers = matchers(value, &texts, "an acknowledgement")?;
     let name = fields.get("name").and_then(Cursor::text);
     let name = name.map_or_else(|| texts.join(", "), str::to_owned);
     Some(Step::Acknowledge { name, matchers, seconds: fields.get("for").and_then(span) })
 }
 
-/// Reads the matchers of a manual escalation.
-pub(super) fn escalation(value: &Cursor<'_>) -> Option<Step> {
-    matchers(value, &texts(value), "an escalation").map(Step::Escalate)
+/// Reads a manual escalation: only matchers, or a map with matchers, a receiver and an author.
+pub(super) fn escalation(value: &Cursor<'_>, setups: &[Setup]) -> Option<Step> {
+    let (texts, fields) = matchers_and_fields(value, &["matchers", "receiver", "author"]);
+    let matchers = matchers(value, &texts, "an escalation")?;
+    let text = |key: &str| fields.get(key).and_then(Cursor::text).map(str::to_owned);
+    let (receiver, author) = (text("receiver"), text("author"));
+    if let Some(value) = fields.get("receiver") {
+        check_receivers(value, receiver.as_slice(), setups);
+    }
+    Some(Step::Escalate { matchers, receiver, author })
+}
+
+/// Reads an event that is only matchers, or a map with some `keys`, which include `matchers`.
+fn matchers_and_fields<'a>(
+    value: &Cursor<'a>,
+    keys: &[&str],
+) -> (Vec<String>, BTreeMap<String, Cursor<'a>>) {
+    match &value.node.value {
+        Value::Map(_) => {
+            let fields = fields(value, keys);
+            (fields.get("matchers").map(texts).unwrap_or_default(), fields)
+        }
+        _ => (texts(value), BTreeMap::new()),
+    }
 }
 
 /// Reads a beat: the name of a heartbeat, or a map with its name and labels.

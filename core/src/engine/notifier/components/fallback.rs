@@ -58,9 +58,10 @@ impl Fallbacks {
     pub(crate) fn configure(&mut self, now: Instant, config: &Config) {
         let old = core::mem::take(self).digests.into_iter();
         let mut old = BTreeMap::from_iter(old.map(|digest| (digest.failed.clone(), digest)));
-        let used = config.receivers.iter().filter(|receiver| receiver.used);
+        // Even a receiver that no route uses can be paged by hand.
+        let all = config.receivers.iter();
         let settings = BTreeMap::from_iter(
-            used.filter_map(|receiver| Some((&receiver.name, receiver.on_failure.as_ref()?))),
+            all.filter_map(|receiver| Some((&receiver.name, receiver.on_failure.as_ref()?))),
         );
         for (index, (failed, on_failure)) in settings.into_iter().enumerate() {
             let mut digest = Digest::new(now, config, failed, on_failure);

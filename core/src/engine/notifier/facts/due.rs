@@ -69,7 +69,8 @@ fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, recei
         return false;
     }
     let is_pending = |key: &Key| has(cx.log.pending_alerts(key), hash);
-    let steps = config.extensions().steps.named(source).iter().chain([source]);
+    let responders = cx.records.responders().of(hash).map(|(responder, _)| responder);
+    let steps = config.extensions().steps.named(source).iter().chain([source]).chain(responders);
     steps.filter(|step| leads_to(cx, step, receiver)).any(|step| {
         let selected = cx.schedule().roster().selected(step, cx.state.now.wall);
         let mut channels = selected.chain((step != source).then_some(step));
@@ -87,17 +88,18 @@ pub(crate) fn leads_to(cx: &Context<'_>, from: &Arc<str>, to: &str) -> bool {
 }
 
 /// Returns the keys of the people who have taken over from the person of `key`, whose page has been
-/// pending `since` a time in a group of the receiver `source`.
+/// pending `since` a time in a group of the receiver `source`, whose alerts have `responders`.
 pub(crate) fn successor_keys(
     cx: &Context<'_>,
     source: &str,
+    responders: &[Arc<str>],
     key: &Key,
     since: Timestamp,
 ) -> Vec<Key> {
     let config = cx.state.config;
-    let schedule = cx.schedule();
+    let schedule = cx.schedule().with(responders);
     let roster = schedule.roster();
-    let all = schedule.on_call_receivers(source).iter();
+    let all = schedule.on_call_receivers(source);
     let had_selected =
         |on_call: &&Arc<str>| roster.selected(on_call, since).any(|person| *person == key.receiver);
     let mut levels = Vec::from_iter(all.clone().filter(had_selected));

@@ -8,7 +8,7 @@ use crate::{
     config::Config,
     engine::{
         context::Context,
-        notification_log::{group_key, keys_like},
+        notification_log::group_key,
         sender::sender_of,
     },
     hash::Fingerprint,
@@ -125,7 +125,7 @@ pub(crate) fn current_keys(
 ) -> BTreeMap<Key, Vec<u64>> {
     let mut found = BTreeMap::<Key, Vec<u64>>::new();
     for entry in alerts.map(|alert| cx.state.alert(alert)) {
-        let mut keys = Vec::from_iter(keys_like(cx.state.config, entry, key));
+        let mut keys = cx.log.keys_like(&cx.state, entry, key);
         if is_digest || keys.contains(key) {
             keys = [key.clone()].into();
         }

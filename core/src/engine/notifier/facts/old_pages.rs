@@ -140,6 +140,7 @@ pub(crate) fn is_outside_hours(cx: &Context<'_>, page: &OldPage, routes: &[&Rout
     let config = cx.state.config;
     let is_own = |route: &&&Route| {
         config.can_notify(route, &page.key.receiver)
+            || cx.is_responder([page.copy.hash], &page.key.receiver)
             || due::leads_to(cx, &route.receiver, &page.key.receiver)
     };
     let mut own = routes.iter().filter(is_own).peekable();
@@ -156,7 +157,9 @@ pub(crate) fn successors(
     let config = cx.state.config;
     let key = &page.key;
     let under = |key| OldPage { key, ..page.clone() };
-    let own = routes.iter().filter(|route| config.can_notify(route, &key.receiver));
+    let responders = cx.records.responders().receivers([page.copy.hash]);
+    let is_responder = cx.is_responder([page.copy.hash], &key.receiver);
+    let own = routes.iter().filter(|route| is_responder || config.can_notify(route, &key.receiver));
     let receiver = config.receiver(&key.receiver).filter(|own| !own.integrations.is_empty());
     let Some(receiver) = receiver.filter(|_| own.clone().next().is_some()) else {
         return Some(rerouted(cx, page, routes));
@@ -167,10 +170,10 @@ pub(crate) fn successors(
         let lacks = |other: &Key| cx.log.get(other).is_none_or(|entry| entry.timestamp < start);
         return Some(receiver.log_keys(key.group_key.clone()).filter(lacks).map(under).collect());
     }
-    if own.clone().any(|route| cx.notifies(route, &key.receiver)) {
+    if own.clone().any(|route| cx.notifies(route, &responders, &key.receiver)) {
         return None;
     }
-    let keys = own.flat_map(|route| due::successor_keys(cx, &route.receiver, key, page.since));
+    let keys = own.flat_map(|route| due::successor_keys(cx, &route.receiver, &responders, key, page.since));
     Some(Vec::from_iter(keys.map(under))).filter(|pages| !pages.is_empty())
 }
 

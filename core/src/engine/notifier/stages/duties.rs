@@ -49,14 +49,15 @@ impl Duties {
             entry: cx.log.get(key),
             pending: cx.log.pending(key),
         };
-        let schedule = cx.schedule();
+        let responders = cx.responders(id);
+        let schedule = cx.schedule().with(&responders);
         let notified_at = steps.entry.map(Notified::first_sent_at);
         let recipient_of = |source| schedule.recipient(Some(source), &key.receiver, notified_at);
         let own = recipient_of(&route.receiver);
         let of_twins =
             Vec::from_iter(twins.iter().map(|twin| (&twin.receiver, recipient_of(&twin.receiver))));
 
-        let is_notified = || routes().any(|route| cx.notifies(route, &key.receiver));
+        let is_notified = || routes().any(|route| cx.notifies(route, &responders, &key.receiver));
         let mut duties = Self {
             is_step_receiver: routes().all(|route| route.receiver != key.receiver),
             is_off_duty: own.duties.is_empty() && !is_notified(),

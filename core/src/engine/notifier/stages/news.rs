@@ -12,6 +12,7 @@ use crate::{
     },
     nflog::{Notified, hashes::sorted},
     notify::News,
+    on_call::escalation::Schedule,
     template::Duty,
 };
 
@@ -56,17 +57,19 @@ fn add_on_call(cx: &Context<'_>, open: &Open, plan: &Plan, may_be_step: bool, ne
     let group = open.group.filter(|id| needs_route && cx.has_group(*id, &plan.log_key));
     let group = group.and_then(|id| cx.state.groups.get(id));
     let source = group.map(|group| &config.tree.route(group.route).receiver);
-    add_escalation(cx, plan, if may_be_step { source } else { None }, news);
+    let hashes = plan.notification.alerts.iter().map(|copy| copy.hash);
+    let responders = cx.records.responders().receivers(hashes);
+    let steps = cx.schedule().with(&responders);
+    add_escalation(cx, steps, plan, if may_be_step { source } else { None }, news);
     if !schedules.is_empty() {
-        news.duty = duty(cx, plan, source).map(Arc::new);
+        news.duty = duty(steps, plan, source).map(Arc::new);
         news.is_for_person = schedules.owners.contains_key(&plan.log_key.receiver);
     }
 }
 
 /// Adds the acknowledgements, and the latest due step of the escalations of the receiver `source`.
-fn add_escalation(cx: &Context<'_>, plan: &Plan, source: Option<&Arc<str>>, news: &mut News) {
+fn add_escalation<'a>(cx: &Context<'_>, schedule: Schedule<'a>, plan: &'a Plan, source: Option<&'a Arc<str>>, news: &mut News) {
     let now = cx.state.now.wall;
-    let schedule = cx.schedule();
     let recipient = schedule.recipient(source, &plan.log_key.receiver, None);
     for copy in plan.notification.alerts.iter().filter(|copy| !copy.resolved) {
         if let Some(active) = cx.records.acknowledgements().active(copy.hash, &copy.alert, now) {
@@ -93,8 +96,7 @@ fn add_escalation(cx: &Context<'_>, plan: &Plan, source: Option<&Arc<str>>, news
 
 /// Returns who is on call in the schedule that has selected the plan's receiver, or else in the
 /// first one that its group notifies.
-fn duty(cx: &Context<'_>, plan: &Plan, source: Option<&Arc<str>>) -> Option<Duty> {
-    let steps = cx.schedule();
+fn duty<'a>(steps: Schedule<'a>, plan: &'a Plan, source: Option<&'a Arc<str>>) -> Option<Duty> {
     let own = &plan.log_key.receiver;
     let selecting = steps.recipient(source, own, None).duties.into_iter().map(|(name, _)| name);
     let mut receivers =

@@ -69,7 +69,7 @@ pub(crate) fn acknowledged(
 ) -> BTreeMap<Key, Vec<u64>> {
     let now = cx.state.now.wall;
     let config = cx.state.config;
-    let has_steps = config.extensions().has_steps();
+    let has_steps = cx.schedule().has_steps();
     let mut pages = BTreeMap::<Key, Vec<u64>>::new();
     let mut collect = |key: &Key,
                        alerts: &[&alert::Entry],
@@ -111,10 +111,10 @@ fn is_step(cx: &Context<'_>, key: &Key, alert: &alert::Entry) -> bool {
     if !is_route_receiver {
         return true;
     }
-    // A receiver can be a step of its own escalation, and has then had its first page.
+    // A receiver can be a step of its own escalation or a responder, and has then had its first page.
     let escalations = cx.state.config.extensions().steps.escalations(&key.receiver);
     let mut steps = escalations.iter().flat_map(|escalation| &escalation.steps);
-    steps.any(|step| step.receiver == key.receiver)
+    (steps.any(|step| step.receiver == key.receiver) || cx.is_responder([alert.nflog_hash], &key.receiver))
         && has(cx.log.pending_alerts(key), alert.nflog_hash)
         && cx.log.get(key).is_some_and(|entry| entry.fires(alert.nflog_hash))
 }

@@ -281,7 +281,7 @@ fn watched<'a, 'p>(
     // its group can notify `failed`, and `failed` selects the person.
     let can_notify_failed = |route| config.can_notify(route, &failed.name);
     let is_own =
-        is_digest(&key.group_key) || config.tree.routes_of(&key.group_key).any(can_notify_failed);
+        is_digest(&key.group_key) || config.tree.routes_of(&key.group_key).any(can_notify_failed) || cx.is_responder(pending.alerts.iter().copied(), &failed.name);
     if !is_own {
         return None;
     }

@@ -6,7 +6,7 @@ use crate::{
     alert::{self, firing::POST_SPREAD},
     engine::{
         context::Context,
-        notification_log::{group_key, is_outside, is_same_integration, keys_like},
+        notification_log::{group_key, is_outside, is_same_integration},
         notifier::facts::{
             due, limit_marks,
             messages::{TRACKED_PER_GROUP_MAX, has_ended, is_acknowledged},
@@ -51,7 +51,7 @@ pub(super) fn stop_if_ended(cx: &mut Context<'_>, id: MessageId, message: &Messa
     let mut by_key = BTreeMap::<_, Vec<u64>>::new();
     for alert in unseen {
         let alert = cx.state.alert(alert);
-        for key in keys_like(cx.state.config, alert, &message.key) {
+        for key in cx.log.keys_like(&cx.state, alert, &message.key) {
             by_key.entry(key).or_default().push(alert.nflog_hash);
         }
     }
@@ -119,7 +119,7 @@ fn is_outdated(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> boo
     let ended_at = alert.alert.ends_at.at + POST_SPREAD;
     cx.has_peers()
         && ended_at < message.as_of
-        && keys_like(cx.state.config, alert, &message.key)
+        && (cx.log.keys_like(&cx.state, alert, &message.key).into_iter())
             .filter_map(|key| cx.log.get(&key))
             .any(|entry| entry.fires(hash) && entry.last_fired(hash) > Some(ended_at))
 }
@@ -127,7 +127,8 @@ fn is_outdated(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> boo
 /// Returns whether the recipient of a message is no longer on call, and a successor has been paged.
 fn is_handed_over(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> bool {
     let now = cx.state.now.wall;
-    let schedule = cx.schedule();
+    let responders = cx.records.responders().receivers([alert.nflog_hash]);
+    let schedule = cx.schedule().with(&responders);
     let recipient = &message.key.receiver;
     // That no page is due for the recipient does not prove a handoff: a member that has missed some
     // posts counts the steps from a later time, and finds none due either. So the roster has to
