@@ -624,7 +624,8 @@ impl Engine {
             return Err(RequestError::Unchecked);
         }
         let Some(actor) = actor else { return Ok(()) };
-        let checked = self.auditor.begin(now.instant, actor, request, &self.state, &self.records);
+        let pages = self.nflog.pages(self.state.config());
+        let checked = self.auditor.begin(now, actor, request, &self.state, &self.records, pages);
         checked.map_err(|reason| RequestError::Forbidden(reason.to_string()))
     }
 

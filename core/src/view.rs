@@ -12,6 +12,7 @@ mod gossip;
 mod list;
 pub mod noise;
 mod on_call;
+pub(crate) mod paged;
 mod route_labels;
 mod summaries;
 

@@ -1,6 +1,7 @@
 //! The sender of a request, with the permissions and scopes that the rules give it.
 
 use alloc::{
+    collections::BTreeSet,
     format,
     string::{String, ToString as _},
     sync::Arc,
@@ -10,14 +11,12 @@ use core::net::IpAddr;
 
 use super::{Grant, InvalidIdentity, Permission, Permissions, Proxy, Scope, Source};
 use crate::{
-    alert,
     history::audit::AuditRecord,
     label::{Matchers, quote::quote},
-    nflog::hashes::has,
-    on_call::Acknowledgement,
 };
 
-/// The reason why an actor may not create or change a silence or an acknowledgement.
+/// The reason why an actor may not create or change a silence, an acknowledgement or an
+/// override.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ScopeError {
     /// With the message of [`Actor::lacks`].
@@ -28,6 +27,13 @@ pub(crate) enum ScopeError {
         missing.join(", or ")
     )]
     Outside { subject: &'static str, actor: String, missing: Vec<String> },
+    #[error(
+        "{subject} also selects {alert}, which is outside your scope and has not paged you; add a \
+         matcher that excludes it"
+    )]
+    NotPaged { subject: &'static str, alert: String },
+    #[error("{actor} may not override the schedule {schedule}, only {allowed}")]
+    OtherSchedule { actor: String, schedule: String, allowed: String },
     #[error("only an admin may set the annotation {0}; remove it")]
     ReservedAnnotation(&'static str),
 }
@@ -44,6 +50,8 @@ pub struct Actor {
     /// The subset of the permissions that no scope limits.
     unscoped: Permissions,
     scoped: Vec<Arc<Grant>>,
+    /// The schedules that it may override; `None` stands for all.
+    schedules: Option<BTreeSet<Arc<str>>>,
     invalid: Option<InvalidIdentity>,
     /// The proxy of the rules that have identified it.
     proxy: Option<Arc<Proxy>>,
@@ -64,6 +72,7 @@ impl Actor {
             permissions,
             unscoped: permissions,
             scoped,
+            schedules: (!permissions.has(Permission::Override)).then(BTreeSet::new),
             invalid: None,
             proxy: None,
         }
@@ -86,6 +95,11 @@ impl Actor {
 
     pub(super) fn add_grant(&mut self, grant: &Arc<Grant>) {
         self.permissions.extend(grant.may);
+        match (&mut self.schedules, &grant.schedules) {
+            _ if !grant.may.has(Permission::Override) => {}
+            (Some(allowed), Some(more)) => allowed.extend(more.iter().cloned()),
+            _ => self.schedules = None,
+        }
         if grant.scope.is_none() {
             self.unscoped.extend(grant.may);
         } else if !self.scoped.contains(grant) {
@@ -142,13 +156,6 @@ impl Actor {
         grants.filter_map(|grant| grant.scope.as_ref())
     }
 
-    /// Returns whether an acknowledgement lists an alert that is within the actor's scopes. The
-    /// actor may end it for that alert, whatever its matchers.
-    pub(crate) fn may_release(&self, it: &Acknowledgement, alert: &alert::Entry) -> bool {
-        has(&it.alerts, alert.nflog_hash)
-            && self.scopes(Permission::Acknowledge).any(|it| it.contains(&alert.alert.labels))
-    }
-
     /// Checks that every matcher set is within one of the scopes of a permission. `subject` names
     /// the silence or acknowledgement in the error.
     pub(crate) fn check_scope(
@@ -173,6 +180,24 @@ impl Actor {
             }
         }
         Ok(())
+    }
+
+    /// Returns the schedules that limit the permission `override`. There are none if the actor has
+    /// it for all schedules, or not at all.
+    pub(crate) fn schedules(&self) -> impl Iterator<Item = &str> {
+        self.schedules.iter().flatten().map(|name| &**name)
+    }
+
+    /// Checks that the actor may create and end the overrides of a schedule.
+    pub(crate) fn check_schedule(&self, schedule: &str) -> Result<(), ScopeError> {
+        if !self.may(Permission::Override) {
+            return Err(ScopeError::NoPermission(self.lacks(Permission::Override)));
+        }
+        if self.schedules.as_ref().is_none_or(|allowed| allowed.contains(schedule)) {
+            return Ok(());
+        }
+        let allowed = Vec::from_iter(self.schedules().map(quote)).join(", ");
+        Err(ScopeError::OtherSchedule { actor: self.describe(), schedule: quote(schedule), allowed })
     }
 
     /// Returns the message that refuses a request for lack of a permission.

@@ -48,6 +48,8 @@ pub(crate) struct Proxy {
 pub(crate) struct Grant {
     pub(crate) may: Permissions,
     pub(crate) scope: Option<Scope>,
+    /// The schedules to which `override` is limited.
+    pub(crate) schedules: Option<BTreeSet<Arc<str>>>,
 }
 
 impl Rules {
@@ -66,6 +68,13 @@ impl Rules {
             warnings.push(String::from(
                 "access.proxy.from covers every address, so any client can claim any identity; \
                  list only the addresses of the proxy",
+            ));
+        }
+        let is_limited = |grant: &Arc<Grant>| grant.schedules.is_some();
+        if self.anonymous.has(Permission::Override) && self.grants().any(is_limited) {
+            warnings.push(String::from(
+                "access.anonymous allows override for all schedules, so the schedules of grants \
+                 have no effect; remove it from that list",
             ));
         }
         for permission in Permission::SCOPED {
@@ -120,7 +129,12 @@ impl Rules {
         for (holder, grants) in users.chain(groups).chain([("any user".into(), &self.any_user)]) {
             all.extend(grants.iter().map(|grant| {
                 let scope = grant.scope.as_ref().map(|it| format!(" within {}", it.describe()));
-                format!("{holder} may {}{}", grant.may.describe(), scope.unwrap_or_default())
+                let schedules = grant.schedules.as_ref().map(|names| {
+                    let names = Vec::from_iter(names.iter().map(|name| quote(name)));
+                    format!(" for the schedules {}", names.join(", "))
+                });
+                let limits = String::from_iter(scope.into_iter().chain(schedules));
+                format!("{holder} may {}{limits}", grant.may.describe())
             }));
         }
         all

@@ -145,6 +145,10 @@ pub(super) fn whoami(actor: Option<&Actor>) -> String {
                 json.key("scopes");
                 let scopes = actor.into_iter().flat_map(|actor| actor.scopes(permission));
                 json.list(scopes, |json, scope| json.string(&scope.describe()));
+                let mut schedules = actor.into_iter().flat_map(Actor::schedules).peekable();
+                if permission == Permission::Override && schedules.peek().is_some() {
+                    json.texts("schedules", schedules);
+                }
             });
         });
     });

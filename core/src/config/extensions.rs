@@ -126,6 +126,7 @@ pub(super) struct File {
     receivers: Vec<receivers::Addition>,
     /// The names of the receivers that each escalation refers to.
     receiver_names: Vec<escalations::Names>,
+    granted_schedules: Vec<escalations::Name>,
     interval_names: maintenance::IntervalNames,
     schedules: schedules::Sections,
     /// The receivers that the main file lacks.
@@ -229,7 +230,7 @@ fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
     root.fields(ExtensionsKeys::NAMES, |key, at| {
         match key {
-            "access" => file.settings.access = Some(Arc::new(access::read(&at, context)?)),
+            "access" => file.settings.access = Some(Arc::new(access::read(&at, context, &mut file.granted_schedules)?)),
             "receivers" => file.receivers = receivers::read(&at, context)?,
             "acknowledgements" => file.settings.acknowledgements = acknowledgements::read(&at)?,
             "escalations" => {
@@ -308,6 +309,7 @@ impl File {
         settings.schedules = self.schedules.resolve(main, options, problems);
         self.fail_check(self.schedules.missed(&settings.schedules, main));
         self.fail_check(self.schedules.zoneless_intervals(&settings.schedules, main));
+        self.fail_check(access::unknown_schedules(&self.granted_schedules, &settings.schedules));
         self.warnings.extend(schedules::misplaced_limits(main, options));
         let with_integrations = main.receivers.iter().filter(|receiver| !receiver.entries.is_empty());
         let team_channels = with_integrations

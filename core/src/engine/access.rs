@@ -11,16 +11,18 @@ use alloc::{
 use super::state::State;
 use crate::{
     access::{Actor, Permission, RefusalLimit, ScopeError},
+    alert::Entry,
     config::Config,
     event::SilenceChange,
     history::audit::{AuditRecord, Outcome},
     id::CallId,
     label::{Matchers, quote::quote},
-    nflog::hashes::sorted,
-    on_call::{Acknowledgement, EscalationDraft, ManualEscalation, OnCallStore, Override},
+    nflog::hashes::{has, sorted},
+    on_call::{Acknowledgement, AcknowledgementDraft, EscalationDraft, ManualEscalation, OnCallStore, Override},
     request::{IntegrationTestResult, Request, RequestError, Response},
     silence::{Draft, Silence, Table, wire::OTHERS},
-    time::{Instant, Timestamp, rfc3339::utc_millis},
+    time::{Instant, Now, Timestamp, rfc3339::utc_millis},
+    view::paged::Pages,
 };
 
 pub(super) const ACKNOWLEDGE: &str = "acknowledgement.create";
@@ -57,6 +59,42 @@ struct ChangedObject {
     ends_at: Option<Timestamp>,
 }
 
+/// An actor who acknowledges or escalates, and the state that says which alerts have paged them.
+#[derive(Clone, Copy)]
+struct Answerer<'a> {
+    actor: &'a Actor,
+    state: &'a State,
+    pages: Pages<'a>,
+    now: Timestamp,
+}
+
+impl Answerer<'_> {
+    /// Checks the matchers of a draft against the actor's scopes. Other matchers will do if they
+    /// select an alert that has paged the actor, and besides only alerts within the scopes.
+    fn check(self, subject: &'static str, draft: &AcknowledgementDraft) -> Result<(), ScopeError> {
+        let checked = self.actor.check_scope(Permission::Acknowledge, subject, &draft.matcher_sets);
+        let Err(error @ ScopeError::Outside { .. }) = checked else { return checked };
+        let selected = self.state.alerts().iter().map(|(_, entry)| entry);
+        let selected = selected.filter(|entry| draft.selects(entry, self.now));
+        let (paged, others): (Vec<_>, Vec<_>) = selected.partition(|entry| self.was_paged(entry));
+        match others.into_iter().find(|entry| !self.is_in_scope(entry)) {
+            _ if paged.is_empty() => Err(error),
+            Some(other) => Err(ScopeError::NotPaged { subject, alert: other.alert.labels.to_string() }),
+            None => Ok(()),
+        }
+    }
+
+    fn is_in_scope(self, entry: &Entry) -> bool {
+        self.actor.scopes(Permission::Acknowledge).any(|scope| scope.contains(&entry.alert.labels))
+    }
+
+    fn was_paged(self, entry: &Entry) -> bool {
+        self.actor.may(Permission::Acknowledge)
+            && !entry.alert.is_resolved(self.now)
+            && self.actor.user().is_some_and(|user| self.pages.have_reached(user, entry))
+    }
+}
+
 impl Auditor {
     /// Allows requests without an actor from now on.
     pub(super) const fn trust_requests(&mut self) {
@@ -75,14 +113,16 @@ impl Auditor {
     /// The whole request is refused.
     pub(super) fn begin(
         &mut self,
-        now: Instant,
+        Now { instant: now, wall }: Now,
         actor: &Arc<Actor>,
         request: &mut Request,
         state: &State,
         on_call: &OnCallStore,
+        pages: Pages<'_>,
     ) -> Result<(), ScopeError> {
         self.actor = Some(actor.clone());
         let silences = state.silences().table();
+        let answerer = Answerer { actor, state, pages, now: wall };
         match request {
             Request::PutSilence(draft) => self.check_draft(now, actor, draft, &silences, false)?,
             Request::PutSilences(drafts) => {
@@ -113,30 +153,33 @@ impl Auditor {
             Request::Acknowledge(draft) => {
                 let mut record = actor.audit(ACKNOWLEDGE, &describe("", &draft.matcher_sets));
                 replace_author(actor, &mut draft.created_by, &mut record);
-                self.attempt(now, record, check_acknowledgement(actor, &draft.matcher_sets))?;
+                self.attempt(now, record, answerer.check("the acknowledgement", draft))?;
             }
             Request::Escalate(draft) => {
                 let EscalationDraft { selection: draft, receiver } = &mut **draft;
                 let sets = &draft.matcher_sets;
                 let mut record = actor.audit(ESCALATE, &describe_escalation("", sets, receiver.as_deref()));
                 replace_author(actor, &mut draft.created_by, &mut record);
-                let checked = actor.check_scope(Permission::Acknowledge, "the escalation", sets);
-                self.attempt(now, record, checked)?;
+                self.attempt(now, record, answerer.check("the escalation", draft))?;
             }
             Request::ExpireAcknowledgement(id) => {
                 let stored = on_call.acknowledgements().get(id);
                 let object = describe(id, stored.map_or(&[], |stored| &stored.matcher_sets));
                 let checked =
-                    stored.map_or(Ok(()), |stored| self.check_expiry(actor, stored, state));
+                    stored.map_or(Ok(()), |stored| self.check_expiry(answerer, stored));
                 self.attempt(now, actor.audit(EXPIRE_ACKNOWLEDGEMENT, &object), checked)?;
             }
             Request::CreateOverride(draft) => {
                 let mut record =
                     actor.audit(OVERRIDE, &format!("{}: {}", draft.schedule, draft.person));
                 replace_author(actor, &mut draft.created_by, &mut record);
-                self.attempts.push(Some(record));
+                self.attempt(now, record, actor.check_schedule(&draft.schedule))?;
             }
-            Request::EndOverride(id) => self.attempts.push(Some(actor.audit(END_OVERRIDE, id))),
+            Request::EndOverride(id) => {
+                let stored = on_call.overrides().get(id);
+                let checked = stored.map_or(Ok(()), |stored| actor.check_schedule(&stored.schedule));
+                self.attempt(now, actor.audit(END_OVERRIDE, id), checked)?;
+            }
             Request::PostAlerts(_)
             | Request::Beat { .. }
             | Request::JobFailed(..)
@@ -349,15 +392,15 @@ impl Auditor {
 
     /// Checks whether the actor may end an acknowledgement. A reply or another user may have
     /// acknowledged the actor's alerts with matchers beyond the actor's scopes. The actor may then
-    /// end it for those alerts only.
-    fn check_expiry(
-        &mut self,
-        actor: &Actor,
-        stored: &Acknowledgement,
-        state: &State,
-    ) -> Result<(), ScopeError> {
-        let Err(error) = check_acknowledgement(actor, &stored.matcher_sets) else { return Ok(()) };
-        let own = state.alerts().iter().filter(|(_, entry)| actor.may_release(stored, entry));
+    /// end it for those alerts only, and for those that have paged the actor.
+    fn check_expiry(&mut self, answerer: Answerer<'_>, stored: &Acknowledgement) -> Result<(), ScopeError> {
+        let Answerer { actor, state, .. } = answerer;
+        let sets = &stored.matcher_sets;
+        let Err(error) = actor.check_scope(Permission::Acknowledge, "the acknowledgement", sets) else { return Ok(()) };
+        let own = state.alerts().iter().filter(|(_, entry)| {
+            has(&stored.alerts, entry.nflog_hash)
+                && (answerer.is_in_scope(entry) || answerer.was_paged(entry))
+        });
         let own = sorted(own.map(|(_, entry)| entry.nflog_hash).collect());
         self.releasable = (!own.is_empty()).then_some(own);
         if self.releasable.is_some() { Ok(()) } else { Err(error) }
@@ -397,10 +440,6 @@ fn replace_author(actor: &Actor, created_by: &mut Arc<str>, record: &mut AuditRe
     if let Some(user) = actor.user() {
         *created_by = Arc::clone(user);
     }
-}
-
-fn check_acknowledgement(actor: &Actor, sets: &[Matchers]) -> Result<(), ScopeError> {
-    actor.check_scope(Permission::Acknowledge, "the acknowledgement", sets)
 }
 
 fn check_stored(actor: &Actor, stored: &Silence) -> Result<(), ScopeError> {

@@ -46,6 +46,7 @@ use crate::{
         self,
         firing::{self, End},
     },
+    config::Config,
     cow::Sorted,
     delivery::Plan,
     id::DeliveryId,
@@ -58,6 +59,7 @@ use crate::{
     notify::{Destination, NotificationAlert},
     on_call::Responders,
     time::Timestamp,
+    view::paged::Pages,
 };
 
 /// Maximum alerts that have left a group but stay in the group's log entry as unconfirmed (possibly
@@ -194,6 +196,11 @@ impl NotificationLog {
             changes: VecDeque::new(),
             swept_until: Timestamp::ZERO,
         }
+    }
+
+    /// Returns the notifications that were sent or are pending, for finding who was paged.
+    pub(super) fn pages<'a>(&'a self, config: &'a Config) -> Pages<'a> {
+        Pages { config, log: &self.entries, pending: self.ledger.pending() }
     }
 
     /// Returns the pending notifications, shared until either side changes.

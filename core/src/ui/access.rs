@@ -9,6 +9,7 @@ use crate::{
     access::{Actor, Permission, Scope},
     alert::Entry,
     label::{Labels, Matcher, Matchers, Op},
+    nflog::hashes::has,
     on_call::Acknowledgement,
     view::selects,
 };
@@ -31,13 +32,25 @@ impl<'a> Context<'a> {
 
     /// Returns whether the user may use a permission on at least one of some alerts.
     pub(super) fn may_act_on(self, permission: Permission, alerts: &[&Entry]) -> bool {
-        self.may(permission)
-            && alerts.iter().any(|it| self.is_in_scope(permission, &it.alert.labels))
+        self.may(permission) && alerts.iter().any(|alert| self.is_open_to_user(permission, alert))
     }
 
-    /// Returns whether the user may end an acknowledgement for an alert, as one of its team.
+    /// Returns whether no scope keeps the user from an alert. Whoever is paged may acknowledge.
+    pub(super) fn is_open_to_user(self, permission: Permission, alert: &Entry) -> bool {
+        let was_paged = |user| self.view.pages().have_reached(user, alert);
+        self.is_in_scope(permission, &alert.alert.labels)
+            || permission == Permission::Acknowledge && self.user().is_some_and(was_paged)
+    }
+
+    /// Returns whether the user may create and end the overrides of a schedule.
+    pub(super) fn may_override(self, schedule: &str) -> bool {
+        self.actor.is_none_or(|actor| actor.check_schedule(schedule).is_ok())
+    }
+
+    /// Returns whether the user may end an acknowledgement for an alert, as one of its team or
+    /// as somebody whom it has paged.
     pub(super) fn may_unacknowledge(self, it: &Acknowledgement, alert: &Entry) -> bool {
-        self.actor.is_some_and(|actor| actor.may_release(it, alert))
+        has(&it.alerts, alert.nflog_hash) && self.may_act_on(Permission::Acknowledge, &[alert])
     }
 
     /// Narrows a proposed matcher set to the user's silence scopes: one set for each team that has
@@ -132,6 +145,11 @@ pub(super) fn section(cx: Context<'_>) -> Markup {
                         (permission.describe())
                         @if let Some(matchers) = scopes(actor, permission) {
                             ", with the matcher " code { (matchers) }
+                            @if permission == Permission::Acknowledge { ", or if they have paged you" }
+                        }
+                        @let schedules = Vec::from_iter(actor.schedules());
+                        @if permission == Permission::Override && !schedules.is_empty() {
+                            ": " bdi { (schedules.join(", ")) }
                         }
                         "."
                     }

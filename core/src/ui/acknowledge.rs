@@ -245,7 +245,7 @@ fn page(
     }
     let action = cx.link(PATH, &without(query, &[]));
     let mut allowed = firing.clone();
-    allowed.retain(|it| cx.is_in_scope(Permission::Acknowledge, &it.alert.labels));
+    allowed.retain(|it| cx.is_open_to_user(Permission::Acknowledge, it));
     let outside = firing.len() - allowed.len();
     let chosen = receiver::chosen(query);
     let button = match chosen {

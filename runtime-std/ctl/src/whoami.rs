@@ -25,6 +25,8 @@ struct Identity {
 struct Permission {
     name: String,
     scopes: Vec<String>,
+    #[serde(default)]
+    schedules: Vec<String>,
 }
 
 /// Returns whether the server says that the client is not an admin.
@@ -57,9 +59,12 @@ pub(crate) fn whoami(session: &Session) -> Result<(), Failure> {
     }
     let names: Vec<&str> = identity.permissions.iter().map(|it| &*it.name).collect();
     out += &line("Permissions:", &if names.is_empty() { "none".into() } else { names.join(", ") });
-    for Permission { name, scopes } in &identity.permissions {
+    for Permission { name, scopes, schedules } in &identity.permissions {
         if !scopes.is_empty() {
             out += &line(&format!("Scope of {name}:"), &scopes.join(", or "));
+        }
+        if !schedules.is_empty() {
+            out += &line(&format!("Schedules of {name}:"), &schedules.join(", "));
         }
     }
     print(&align(&out))

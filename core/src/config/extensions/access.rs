@@ -1,7 +1,8 @@
 //! The section `access`: the trusted proxy, tokens, anonymous permissions and grants.
 
-use alloc::{format, string::String, sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 
+use super::escalations::Name;
 use crate::{
     access::{
         ANY_USER, Grant, Grants, Permission, Permissions, Proxy, Rules, Scope, Token,
@@ -9,6 +10,7 @@ use crate::{
     },
     client::{egress::Range, header::is_token},
     label::quote::quote,
+    on_call::Schedules,
     schema::{Context, Warning, keys},
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
@@ -28,8 +30,8 @@ keys! {
     }
 }
 
-/// Reads the section.
-pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abort> {
+/// Reads the section, and adds the schedules that it names to `schedules`.
+pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>, schedules: &mut Vec<Name>) -> Result<Rules, Abort> {
     let mut rules = Rules { location: location(at), ..Rules::default() };
     let (mut groups, mut tokens) = (Vec::new(), Vec::new());
     at.fields(AccessKeys::NAMES, |key, at| match key {
@@ -41,7 +43,7 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abor
             })
             .map(drop),
         "anonymous" => read_permissions(&at).map(|may| rules.anonymous = may),
-        _ => at.items(|_, at| read_grant(&at, &mut rules, &mut groups)).map(drop),
+        _ => at.items(|_, at| read_grant(&at, context, &mut rules, &mut groups, schedules)).map(drop),
     })?;
     let separator = rules.proxy.as_ref().map_or(b',', |it| it.groups_separator);
     groups.iter().try_for_each(|(name, at)| check_group(at, name, separator, context))?;
@@ -79,6 +81,16 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abor
         }
     }
     Ok(rules)
+}
+
+/// Returns a warning for each schedule that a grant names and that does not exist.
+pub(super) fn unknown_schedules(named: &[Name], schedules: &Schedules) -> Vec<Warning> {
+    let unknown = named.iter().filter(|(name, _)| schedules.get(name).is_none());
+    let warn = |(name, at): &Name| {
+        let text = format!("no schedule is named {}; correct the name, or remove it", quote(name));
+        Warning(at.problem("", text))
+    };
+    unknown.map(warn).collect()
 }
 
 fn location(at: &Cursor<'_>) -> String {
@@ -206,17 +218,22 @@ keys! {
         /// Labels and their values, such as `{team: [db]}`, to which `silence` and `acknowledge`
         /// are limited.
         "scope": {["string"]},
+        /// Names of the schedules to which `override` is limited. Beside a `scope`, `check-config`
+        /// requires it.
+        "schedules": ["string"] => or_derived("all schedules"),
     }
 }
 
-/// Adds a grant to `rules`, and its groups to `all_groups`.
+/// Adds a grant to `rules`, its groups to `all_groups`, and its schedules to `all_schedules`.
 fn read_grant(
     at: &Cursor<'_>,
+    context: &Context<'_>,
     rules: &mut Rules,
     all_groups: &mut Vec<(String, SourceLocation)>,
+    all_schedules: &mut Vec<Name>,
 ) -> Result<(), Abort> {
     let (mut users, mut groups) = (Vec::new(), Vec::new());
-    let mut grant = Grant { may: Permissions::default(), scope: None };
+    let mut grant = Grant { may: Permissions::default(), scope: None, schedules: None };
     at.fields(GrantKeys::NAMES, |key, at| match key {
         "users" => each(&at, |at, name| user_name(at, name).map(|name| users.push(name))),
         "groups" => each(&at, |at, name| {
@@ -224,6 +241,14 @@ fn read_grant(
             user_name(at, name).map(|name| groups.push(name))
         }),
         "may" => read_permissions(&at).map(|may| grant.may = may),
+        "schedules" => {
+            let names = grant.schedules.insert(BTreeSet::new());
+            each(&at, |at, name| {
+                all_schedules.push((name.into(), super::text::location(at)));
+                names.insert(name.into());
+                Ok(())
+            })
+        }
         _ => read_scope(&at).map(|scope| grant.scope = Some(scope)),
     })?;
     let error = "the grant names nobody; add users or groups";
@@ -235,6 +260,20 @@ fn read_grant(
         require(at, !grant.may.has(Permission::Admin), error)?;
         let error = "a scope limits only silence and acknowledge; grant one of them, or remove it";
         require(at, Permission::SCOPED.into_iter().any(|it| grant.may.has(it)), error)?;
+    }
+    let may_override = grant.may.has(Permission::Override);
+    if let Some(schedules) = &grant.schedules {
+        let error = "admin cannot be limited to schedules; grant override instead";
+        require(at, !grant.may.has(Permission::Admin), error)?;
+        require(at, may_override, "schedules limit only override; grant it, or remove them")?;
+        let error = "schedules is empty; name some, or remove it for all schedules";
+        require(at, !schedules.is_empty(), error)?;
+    } else if may_override && grant.scope.is_some() {
+        context.fail_check(
+            at,
+            "a scope does not limit override, so this grant covers every schedule; add a list such \
+             as `schedules: [db]`, or move override to a grant without a scope",
+        );
     }
     let grant = Arc::new(grant);
     let add = |grants: &mut Grants, names: Vec<Arc<str>>| {
@@ -336,6 +375,10 @@ mod tests {
             (grant("may: [silence], scope: {a: ['']}"), "the value is empty"),
             (grant("may: [read], scope: {a: [b]}"), "limits only silence and acknowledge"),
             (grant("may: [admin], scope: {a: [b]}"), "admin cannot have a scope"),
+            (grant("may: [admin], schedules: [a]"), "admin cannot be limited"),
+            (grant("may: [read], schedules: [a]"), "schedules limit only override"),
+            (grant("may: [override], schedules: []"), "schedules is empty; name"),
+            (grant("may: [override], schedules: "), "schedules is empty; name"),
             (grant("may: [read], groups: [g]"), "set proxy.groups_header"),
             (grant("may: [read], groups: ['a,b']"), "cannot be read from a header"),
             ("{grants: [{may: [read]}]}".into(), "names nobody; add users"),
