@@ -12,7 +12,6 @@ use super::{
     rendered::Rendered,
 };
 use crate::{
-    access::Permission,
     on_call::{OnCallSchedule, Shift, timeline::TIMELINE},
     time::{
         Stamp, Timestamp,
@@ -211,7 +210,7 @@ fn row(cx: Context<'_>, schedule: &OnCallSchedule, shift: &Shift) -> Markup {
             @if shift.override_id.is_some() { span.tag.by { "override" } }
             small { (period(cx, shift.starts_at, shift.ends_at)) }
         }
-        @if cx.may(Permission::Override) {
+        @if cx.may_override(&schedule.name) {
             a.btn href=(cx.link(PATH, &query)) { "Take this shift" }
         }
     } }
@@ -232,7 +231,7 @@ fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
                         (period(cx, it.starts_at, it.ends_at)) ", by " bdi { (it.created_by) }
                     }
                 }
-                @if cx.may(Permission::Override) {
+                @if cx.may_override(&it.schedule) {
                     button type="submit" name="expire" value=(it.id) { "End override" }
                 }
             } } }
