@@ -170,7 +170,8 @@ fn merge(known: &mut DeliveryStatus, other: DeliveryStatus) {
 }
 
 /// Returns the status of one of a group's receivers for some of its alerts; `None` if the receiver
-/// has no integrations, or is that of a step which is neither delivered nor due.
+/// has no integrations, or has got nothing and is not due to: its step is ahead, or an
+/// acknowledgement stops its page.
 pub(super) fn delivery_status(
     cx: Context<'_>,
     to: (&Group, &Arc<str>),
@@ -216,7 +217,17 @@ fn examine(
                 && !view.is_escalation_muted(*id, entry, cx.now)
         })
     };
-    if is_step && last.is_none() && !alerts.iter().any(has_due_step) {
+    let is_acknowledged = |id: &AlertId| {
+        view.alerts.get(id.0).is_some_and(|entry| view.acknowledgement(entry, cx.now).is_some())
+    };
+    // An acknowledgement stops every page but the first one to the route's own receiver, and that
+    // one too if it is a call that takes turns.
+    let is_stopped = || {
+        let mut keys = view.config.receiver(receiver).into_iter().flat_map(|own| own.log_keys(group.key.clone()));
+        alerts.iter().all(is_acknowledged)
+            && (*receiver != route.receiver || keys.all(|key| view.config.queues_calls(&key)))
+    };
+    if last.is_none() && (is_step && !alerts.iter().any(has_due_step) || is_stopped()) {
         return None;
     }
     let muted = || Some(view.intervals_muting(group.route, cx.now)).filter(|it| !it.is_empty());
