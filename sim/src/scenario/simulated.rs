@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt::Write as _, ops::Range, time::Duration};
 
 use campana_core::{
     client::{Secret, secret::TemplateUrl},
-    config::Config,
+    config::{Config, Receiver},
     engine::Request,
     event::{Event, Format},
     id::AlertId,
@@ -153,13 +153,24 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     if let Some(window) = view.config.muting_windows(&labels, now).next() {
         return Some(format!("{named} is muted by the maintenance window {}", window.name));
     }
+    let is_empty = |receiver: &Receiver| receiver.integrations.is_empty();
+    if view.config.receiver(&expected.sink).is_some_and(is_empty) {
+        let sink = &expected.sink;
+        return Some(match view.roster().selected(sink, now).last() {
+            Some(channel) => format!(
+                "{sink} sends nothing itself, and pages {channel} at that time; expect that \
+                 receiver, or a `person:`"
+            ),
+            None => format!("{sink} has no integrations"),
+        });
+    }
     if let Some(acknowledgement) = view.acknowledgement(entry, now) {
         return Some(format!("{named} is acknowledged by {}", acknowledgement.comment));
     }
     let steps = view.steps_to(&expected.sink, (AlertId(id), entry), now);
-    let mut steps = steps.iter().peekable();
-    let is_step = steps.peek().is_some();
-    if let Some(step) = steps.find(|it| it.due_at > now) {
+    let is_step = !steps.is_empty();
+    // A step that is due has another cause, even if a later step or round has the same receiver.
+    if let Some(step) = steps.first().filter(|step| step.due_at > now) {
         let wait = duration_text(step.due_at.since(now).as_secs_f64().round());
         return Some(format!("its escalation step is due {wait} later"));
     }
