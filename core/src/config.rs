@@ -191,7 +191,14 @@ impl Config {
         now: Timestamp,
     ) -> Schedule<'a> {
         let Extensions { steps: escalations, schedules, .. } = &self.extensions;
-        Schedule { escalations, schedules, intervals: &self.intervals, records, now, responders: &[] }
+        Schedule {
+            escalations,
+            schedules,
+            intervals: &self.intervals,
+            records,
+            now,
+            responders: &[],
+        }
     }
 
     /// Returns the route whose group notifies the responders of an alert at a time, so that they
@@ -200,7 +207,9 @@ impl Config {
         let mut ids = Vec::new();
         self.tree.matches(labels, &mut ids);
         let routes = ids.into_iter().map(|id| self.tree.route(id));
-        let rank = |route: &&route::Route| (!self.muted_by(route, at).is_empty(), route.has_time_intervals());
+        let rank = |route: &&route::Route| {
+            (!self.muted_by(route, at).is_empty(), route.has_time_intervals())
+        };
         routes.min_by_key(rank).unwrap_or(self.tree.root())
     }
 

@@ -206,8 +206,11 @@ impl Page {
             "/what-if" => Self::WhatIf(WhatIfChoice::read(&last)),
             _ => {
                 if let Some(token) = path.strip_prefix(crate::template::ShortLink::PATH) {
-                    let names =
-                        [crate::template::LinkStamp::PARAMETER, acknowledge::Purpose::PARAMETER, acknowledge::receiver::PARAMETER];
+                    let names = [
+                        crate::template::LinkStamp::PARAMETER,
+                        acknowledge::Purpose::PARAMETER,
+                        acknowledge::receiver::PARAMETER,
+                    ];
                     let mut query = Vec::from([("link".into(), token.into())]);
                     query.extend(pairs.iter().filter(|it| names.contains(&&*it.0)).cloned());
                     return Self::find(acknowledge::PATH, &query);

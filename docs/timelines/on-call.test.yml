@@ -101,3 +101,33 @@ tests:
       - {at: 9h, person: bob, firing: DiskFull}
       - {at: 9h10m30s, person: ann, resolved: DiskFull}
       - {at: 9h10m30s, person: bob, resolved: DiskFull}
+---
+config:
+  route:
+    receiver: db-chat
+    group_by: [alertname]
+    routes: [{matchers: [team="network"], receiver: network-duty}]
+  receivers:
+    - {name: db-chat, webhook_configs: [{url: 'http://localhost:8080/chat'}]}
+    - {name: network-duty}
+extensions:
+  people: [{name: max, via: {push: max-push}}]
+  schedules:
+    - name: network
+      location: UTC
+      fallback: db-chat
+      rotations: [{from: 2025-12-29T09:00, every: 1w, people: [max]}]
+  receivers:
+    - {name: network-duty, on_call: {schedule: network, via: push}}
+    - {name: max-push, webhook_configs: [{url: 'http://localhost:8080/max'}]}
+tests:
+  - name: Paging another team
+    events:
+      - {at: 3h, post: {alertname: DiskFull}}
+      - {at: 3h5m, escalate: {matchers: 'alertname="DiskFull"', receiver: network-duty}}
+      - {at: 3h20m, resolve: DiskFull}
+    expect:
+      - {at: 3h0m30s, receiver: db-chat, firing: DiskFull}
+      - {at: 3h5m, person: max, firing: DiskFull}
+      - {at: 3h20m30s, receiver: db-chat, resolved: DiskFull}
+      - {at: 3h20m30s, person: max, resolved: DiskFull}

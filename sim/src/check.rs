@@ -26,6 +26,7 @@ mod old_pages;
 mod operation;
 mod receipts;
 mod resolution;
+mod responder;
 mod withdrawal;
 
 pub use self::{
@@ -34,7 +35,7 @@ pub use self::{
 };
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 20] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 21] = [
     answers::check,
     calls::check,
     comparison::check,
@@ -54,6 +55,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 20] = [
     old_pages::check,
     receipts::check,
     resolution::check,
+    responder::check,
     withdrawal::check,
 ];
 

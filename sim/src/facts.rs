@@ -145,7 +145,8 @@ impl<'a> Facts<'a> {
     /// Returns the periods of a member's logged flushes of the group that leads an alert to a
     /// webhook. Twin routes share a key, so both count.
     pub(crate) fn flushes(&self, webhook: usize, alert: usize, member: usize) -> Vec<Span> {
-        let (label, rota) = (self.schedule.alerts[alert].label(), self.role(webhook).is_in_rota());
+        let (label, rota) =
+            (self.schedule.alerts[alert].label(), self.schedule.is_in_rota(self.role(webhook)));
         let (name, instance) = label.split_once('/').expect("a label has two parts");
         let endings = [format!("=\"{name}\"}}"), format!("=\"{name}\", instance=\"{instance}\"}}")];
         let is_own =
@@ -273,14 +274,14 @@ impl<'a> Facts<'a> {
         self.cluster.with_config(member, |it| match it.layout {
             Layout::WrongAddress if webhook == 0 => false,
             _ if it.lacks_step && self.role(webhook) == Role::Step(1) => false,
-            _ if self.role(webhook).is_in_rota() => true,
+            _ if self.role(webhook).is_in_rota() || self.role(webhook) == Role::Responder => true,
             layout => (layout == Layout::Elsewhere) == (self.role(webhook) == Role::Other),
         })
     }
 
     /// Returns when a reload gives a webhook's alerts other groups or receivers.
     pub(crate) fn regrouping(&self, webhook: usize) -> Times {
-        let is_affected = !self.role(webhook).is_in_rota();
+        let is_affected = !self.schedule.is_in_rota(self.role(webhook));
         if is_affected { self.cluster.regrouping.clone() } else { Times::default() }
     }
 

@@ -5,6 +5,7 @@ mod faults;
 mod flushes;
 mod grid;
 mod random;
+mod responder;
 mod side_paths;
 pub mod workload;
 
@@ -22,7 +23,7 @@ pub enum Profile {
     Swarm,
     /// Short alerts, storms, failing webhooks and fallback receivers.
     Delivery,
-    /// Escalations, acknowledgements and heartbeats.
+    /// Escalations, acknowledgements, heartbeats, and a receiver that is paged by hand.
     OnCall,
     /// Short runs with events just before, during or after a flush.
     Flushes,
@@ -95,7 +96,11 @@ pub fn generate_within(profile: Profile, seed: u64, bounds: &Bounds) -> Schedule
     };
     // An outage of hours makes a run many times longer, and those of `Flushes` are to be short.
     let hours = if profile == Profile::Flushes { 0.0 } else { 0.025 };
-    if bounds.has_side_paths { side_paths::add(schedule, bounds, rota, hours) } else { schedule }
+    if !bounds.has_side_paths {
+        return schedule;
+    }
+    let schedule = side_paths::add(schedule, bounds, rota, hours);
+    if profile == Profile::OnCall { responder::add(schedule) } else { schedule }
 }
 
 /// Returns a schedule without events for a cluster with default settings on a local network.

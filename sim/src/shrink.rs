@@ -22,6 +22,9 @@ const REMOVALS: [Removal; 16] = [
             return Some(());
         }
         it.webhooks.remove(index + 1);
+        if role == Role::Responder {
+            it.escalations.retain(|request| !request.names_receiver);
+        }
         if it.webhooks_of(Role::Step(0)).next().is_none() {
             it.webhooks.retain(|it| !matches!(it.role, Role::Step(_) | Role::StepFallback));
         }

@@ -197,7 +197,11 @@ impl Actor {
             return Ok(());
         }
         let allowed = Vec::from_iter(self.schedules().map(quote)).join(", ");
-        Err(ScopeError::OtherSchedule { actor: self.describe(), schedule: quote(schedule), allowed })
+        Err(ScopeError::OtherSchedule {
+            actor: self.describe(),
+            schedule: quote(schedule),
+            allowed,
+        })
     }
 
     /// Returns the message that refuses a request for lack of a permission.

@@ -11,7 +11,11 @@ impl Config {
     /// It has no inhibit rules, since a fork takes them over with
     /// its index; no heartbeats, which a fork does not monitor; and no limits, which depend on the
     /// other groups.
-    pub(crate) fn excerpt<'a>(&'a self, routes: impl Iterator<Item = &'a Route>, responders: &'a [Arc<str>]) -> Self {
+    pub(crate) fn excerpt<'a>(
+        &'a self,
+        routes: impl Iterator<Item = &'a Route>,
+        responders: &'a [Arc<str>],
+    ) -> Self {
         let (steps, schedules) = (&self.extensions.steps, &self.extensions.schedules);
         let (mut found, mut pending) =
             (BTreeMap::new(), Vec::from_iter(routes.map(|it| &it.receiver).chain(responders)));

@@ -230,7 +230,10 @@ fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
     root.fields(ExtensionsKeys::NAMES, |key, at| {
         match key {
-            "access" => file.settings.access = Some(Arc::new(access::read(&at, context, &mut file.granted_schedules)?)),
+            "access" => {
+                file.settings.access =
+                    Some(Arc::new(access::read(&at, context, &mut file.granted_schedules)?))
+            }
             "receivers" => file.receivers = receivers::read(&at, context)?,
             "acknowledgements" => file.settings.acknowledgements = acknowledgements::read(&at)?,
             "escalations" => {
@@ -311,11 +314,13 @@ impl File {
         self.fail_check(self.schedules.zoneless_intervals(&settings.schedules, main));
         self.fail_check(access::unknown_schedules(&self.granted_schedules, &settings.schedules));
         self.warnings.extend(schedules::misplaced_limits(main, options));
-        let with_integrations = main.receivers.iter().filter(|receiver| !receiver.entries.is_empty());
+        let with_integrations =
+            main.receivers.iter().filter(|receiver| !receiver.entries.is_empty());
         let team_channels = with_integrations
             .filter(|receiver| settings.schedules.target(&receiver.name).is_some())
             .map(|receiver| (*receiver.name).into());
-        settings.steps = StepTable::new(&settings.escalations, &settings.schedules, team_channels.collect());
+        settings.steps =
+            StepTable::new(&settings.escalations, &settings.schedules, team_channels.collect());
         settings.original = self.print(printed).into();
         settings
     }

@@ -18,7 +18,10 @@ use crate::{
     id::CallId,
     label::{Matchers, quote::quote},
     nflog::hashes::{has, sorted},
-    on_call::{Acknowledgement, AcknowledgementDraft, EscalationDraft, ManualEscalation, OnCallStore, Override},
+    on_call::{
+        Acknowledgement, AcknowledgementDraft, EscalationDraft, ManualEscalation, OnCallStore,
+        Override,
+    },
     request::{IntegrationTestResult, Request, RequestError, Response},
     silence::{Draft, Silence, Table, wire::OTHERS},
     time::{Instant, Now, Timestamp, rfc3339::utc_millis},
@@ -79,7 +82,9 @@ impl Answerer<'_> {
         let (paged, others): (Vec<_>, Vec<_>) = selected.partition(|entry| self.was_paged(entry));
         match others.into_iter().find(|entry| !self.is_in_scope(entry)) {
             _ if paged.is_empty() => Err(error),
-            Some(other) => Err(ScopeError::NotPaged { subject, alert: other.alert.labels.to_string() }),
+            Some(other) => {
+                Err(ScopeError::NotPaged { subject, alert: other.alert.labels.to_string() })
+            }
             None => Ok(()),
         }
     }
@@ -158,15 +163,15 @@ impl Auditor {
             Request::Escalate(draft) => {
                 let EscalationDraft { selection: draft, receiver } = &mut **draft;
                 let sets = &draft.matcher_sets;
-                let mut record = actor.audit(ESCALATE, &describe_escalation("", sets, receiver.as_deref()));
+                let mut record =
+                    actor.audit(ESCALATE, &describe_escalation("", sets, receiver.as_deref()));
                 replace_author(actor, &mut draft.created_by, &mut record);
                 self.attempt(now, record, answerer.check("the escalation", draft))?;
             }
             Request::ExpireAcknowledgement(id) => {
                 let stored = on_call.acknowledgements().get(id);
                 let object = describe(id, stored.map_or(&[], |stored| &stored.matcher_sets));
-                let checked =
-                    stored.map_or(Ok(()), |stored| self.check_expiry(answerer, stored));
+                let checked = stored.map_or(Ok(()), |stored| self.check_expiry(answerer, stored));
                 self.attempt(now, actor.audit(EXPIRE_ACKNOWLEDGEMENT, &object), checked)?;
             }
             Request::CreateOverride(draft) => {
@@ -177,7 +182,8 @@ impl Auditor {
             }
             Request::EndOverride(id) => {
                 let stored = on_call.overrides().get(id);
-                let checked = stored.map_or(Ok(()), |stored| actor.check_schedule(&stored.schedule));
+                let checked =
+                    stored.map_or(Ok(()), |stored| actor.check_schedule(&stored.schedule));
                 self.attempt(now, actor.audit(END_OVERRIDE, id), checked)?;
             }
             Request::PostAlerts(_)
@@ -393,10 +399,17 @@ impl Auditor {
     /// Checks whether the actor may end an acknowledgement. A reply or another user may have
     /// acknowledged the actor's alerts with matchers beyond the actor's scopes. The actor may then
     /// end it for those alerts only, and for those that have paged the actor.
-    fn check_expiry(&mut self, answerer: Answerer<'_>, stored: &Acknowledgement) -> Result<(), ScopeError> {
+    fn check_expiry(
+        &mut self,
+        answerer: Answerer<'_>,
+        stored: &Acknowledgement,
+    ) -> Result<(), ScopeError> {
         let Answerer { actor, state, .. } = answerer;
         let sets = &stored.matcher_sets;
-        let Err(error) = actor.check_scope(Permission::Acknowledge, "the acknowledgement", sets) else { return Ok(()) };
+        let Err(error) = actor.check_scope(Permission::Acknowledge, "the acknowledgement", sets)
+        else {
+            return Ok(());
+        };
         let own = state.alerts().iter().filter(|(_, entry)| {
             has(&stored.alerts, entry.nflog_hash)
                 && (answerer.is_in_scope(entry) || answerer.was_paged(entry))

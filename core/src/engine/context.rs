@@ -113,12 +113,22 @@ impl Context<'_> {
 
     /// Returns whether a route notifies a receiver now: as its own, by a step, as one of the
     /// `responders` of its alerts, or as the channel of a person on call.
-    pub(super) fn notifies(&self, route: &Route, responders: &[Arc<str>], receiver: &Arc<str>) -> bool {
+    pub(super) fn notifies(
+        &self,
+        route: &Route,
+        responders: &[Arc<str>],
+        receiver: &Arc<str>,
+    ) -> bool {
         let source = &route.receiver;
         source == receiver
             || responders.contains(receiver)
             || self.state.config.extensions().steps.named(source).contains(receiver)
-            || !self.schedule().with(responders).recipient(Some(source), receiver, None).duties.is_empty()
+            || !self
+                .schedule()
+                .with(responders)
+                .recipient(Some(source), receiver, None)
+                .duties
+                .is_empty()
     }
 
     /// Returns whether a group must leave a receiver's pages alone, because they are a twin's.
@@ -132,7 +142,8 @@ impl Context<'_> {
         let Some(group) = self.state.groups.get(id) else { return false };
         let config = self.state.config;
         let own = config.tree.route(group.route);
-        !self.notifies(own, &responders, receiver) || !config.muted_by(own, self.state.now.wall).is_empty()
+        !self.notifies(own, &responders, receiver)
+            || !config.muted_by(own, self.state.now.wall).is_empty()
     }
 
     /// Returns the resolved alerts that are pending, or whose resolution has failed, for a receiver
@@ -189,7 +200,11 @@ impl Context<'_> {
 
     /// Returns whether the responders of some alerts can notify a receiver.
     #[inline]
-    pub(super) fn is_responder(&self, hashes: impl IntoIterator<Item = u64>, receiver: &str) -> bool {
+    pub(super) fn is_responder(
+        &self,
+        hashes: impl IntoIterator<Item = u64>,
+        receiver: &str,
+    ) -> bool {
         let schedules = &self.state.config.extensions().schedules;
         self.records.responders().can_notify(schedules, hashes, receiver)
     }

@@ -117,7 +117,13 @@ impl OnCall {
 
     /// Records whether this member has the state of its peers. Its overdue steps wait for that.
     #[inline]
-    pub(super) fn set_synced(&mut self, now: Instant, is_synced: bool, records: &OnCallStore, config: &Config) {
+    pub(super) fn set_synced(
+        &mut self,
+        now: Instant,
+        is_synced: bool,
+        records: &OnCallStore,
+        config: &Config,
+    ) {
         let was_waiting = core::mem::replace(&mut self.awaits_sync, !is_synced);
         if was_waiting && is_synced {
             self.recheck(now, records, config);
@@ -299,7 +305,12 @@ impl OnCall {
 
     /// Checks the steps of an alert that fires again. If the last evaluation of its group found the
     /// alert resolved, no timer is set for them.
-    pub(super) fn on_refired(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
+    pub(super) fn on_refired(
+        &mut self,
+        state: &mut StateRef<'_>,
+        records: &OnCallStore,
+        id: AlertId,
+    ) {
         self.escalator.check_groups(state, records, id);
     }
 
@@ -320,7 +331,11 @@ impl OnCall {
     }
 
     /// Takes the next group that may have a step due.
-    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>, records: &OnCallStore) -> Option<GroupId> {
+    pub(super) fn pop_due(
+        &mut self,
+        state: &mut StateRef<'_>,
+        records: &OnCallStore,
+    ) -> Option<GroupId> {
         self.escalator.pop_due(state, records)
     }
 

@@ -277,7 +277,12 @@ impl<'a> Schedule<'a> {
     /// Returns the steps of an alert that `source` is notified of; none unless its count runs. The
     /// steps of an acknowledged alert count from the end of the acknowledgement. A step that
     /// repeats is listed with its last time and its next.
-    pub(crate) fn counted_steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
+    pub(crate) fn counted_steps(
+        &self,
+        source: &Arc<str>,
+        hash: u64,
+        alert: &Alert,
+    ) -> Vec<DueStep> {
         let mut all = self.escalations.matching(source, &alert.labels).peekable();
         let is_on_call = self.schedules.target(source).is_some();
         let count = (is_on_call || all.peek().is_some()).then(|| self.records.count(source, hash));
@@ -314,7 +319,8 @@ impl<'a> Schedule<'a> {
         }
         if is_on_call {
             let first = DueStep::new(source, self.start(hash, since), Duration::ZERO);
-            let due_at = if self.is_call_for_help(hash, own) { began } else { self.start(hash, began) };
+            let due_at =
+                if self.is_call_for_help(hash, own) { began } else { self.start(hash, began) };
             steps.insert(0, DueStep { due_at, ..first });
         }
         steps

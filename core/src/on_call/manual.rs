@@ -1,8 +1,8 @@
 //! Manual escalations: a person makes the next step of some alerts due at once, or names a receiver
 //! that becomes their [responder](super::responder).
 //!
-//! Without a receiver, it moves all steps of an alert forward by a *lead*. That applies to the count
-//! that runs at its time, so it ends with whatever starts that count again: a mute, an
+//! Without a receiver, it moves all steps of an alert forward by a *lead*. That applies to the
+//! count that runs at its time, so it ends with whatever starts that count again: a mute, an
 //! acknowledgement or a new firing.
 
 use alloc::{sync::Arc, vec::Vec};
@@ -10,7 +10,9 @@ use core::{ops::RangeInclusive, time::Duration};
 
 use thiserror::Error;
 
-use super::{AcknowledgementDraft, AcknowledgementError, escalation::Count, responder::RESPONDERS_MAX};
+use super::{
+    AcknowledgementDraft, AcknowledgementError, escalation::Count, responder::RESPONDERS_MAX,
+};
 use crate::{cow::Sorted, hash::Fingerprint, label::Matchers, time::Timestamp};
 
 /// The maximum number of stored manual escalations. Every member stores and gossips them; more are

@@ -1,6 +1,10 @@
 //! The escalations of each receiver, and the other receivers that its groups can notify.
 
-use alloc::{collections::{BTreeMap, BTreeSet}, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use super::{Escalation, Reach, Schedules};
@@ -75,7 +79,11 @@ pub(crate) struct StepTable {
 }
 
 impl StepTable {
-    pub(crate) fn new(all: &[Escalation], schedules: &Schedules, team_channels: BTreeSet<Arc<str>>) -> Self {
+    pub(crate) fn new(
+        all: &[Escalation],
+        schedules: &Schedules,
+        team_channels: BTreeSet<Arc<str>>,
+    ) -> Self {
         let mut own: BTreeMap<_, _> = schedules.targets.keys().map(|it| (it, Vec::new())).collect();
         all.iter().for_each(|it| own.entry(&it.receiver).or_default().push(it.clone()));
         let mut by_source = Map::new();
@@ -83,7 +91,11 @@ impl StepTable {
             by_source.insert(source.clone(), Steps::new(source, escalations, schedules));
         }
         let longest = all.iter().flat_map(|it| &it.steps).map(|it| it.after).max();
-        Self { by_source: Arc::new(by_source), longest: longest.unwrap_or_default(), team_channels: Arc::new(team_channels) }
+        Self {
+            by_source: Arc::new(by_source),
+            longest: longest.unwrap_or_default(),
+            team_channels: Arc::new(team_channels),
+        }
     }
 
     #[inline]

@@ -510,7 +510,8 @@ impl OnCallStore {
         let next = records.retain_some(after, count, |id, record| {
             let stays = record.expires_at > now;
             if !stays {
-                let (acknowledgements, messages, overrides, manual, responders) = &mut *index.borrow_mut();
+                let (acknowledgements, messages, overrides, manual, responders) =
+                    &mut *index.borrow_mut();
                 acknowledgements.remove(id);
                 messages.insert(id, &Content::Message(None));
                 match id {

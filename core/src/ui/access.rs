@@ -145,7 +145,9 @@ pub(super) fn section(cx: Context<'_>) -> Markup {
                         (permission.describe())
                         @if let Some(matchers) = scopes(actor, permission) {
                             ", with the matcher " code { (matchers) }
-                            @if permission == Permission::Acknowledge { ", or if they have paged you" }
+                            @if permission == Permission::Acknowledge {
+                                ", or if they have paged you"
+                            }
                         }
                         @let schedules = Vec::from_iter(actor.schedules());
                         @if permission == Permission::Override && !schedules.is_empty() {

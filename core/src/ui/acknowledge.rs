@@ -249,7 +249,9 @@ fn page(
     let outside = firing.len() - allowed.len();
     let chosen = receiver::chosen(query);
     let button = match chosen {
-        Some(receiver) if cx.may(Permission::Acknowledge) => receiver::button(cx, receiver, &allowed),
+        Some(receiver) if cx.may(Permission::Acknowledge) => {
+            receiver::button(cx, receiver, &allowed)
+        }
         _ => purpose.button(cx, ids, &allowed),
     };
     let main = html! {

@@ -223,7 +223,11 @@ fn examine(
     // An acknowledgement stops every page but the first one to the route's own receiver, and that
     // one too if it is a call that takes turns.
     let is_stopped = || {
-        let mut keys = view.config.receiver(receiver).into_iter().flat_map(|own| own.log_keys(group.key.clone()));
+        let mut keys = view
+            .config
+            .receiver(receiver)
+            .into_iter()
+            .flat_map(|own| own.log_keys(group.key.clone()));
         alerts.iter().all(is_acknowledged)
             && (*receiver != route.receiver || keys.all(|key| view.config.queues_calls(&key)))
     };

@@ -163,8 +163,9 @@ pub(super) fn escalate_link(cx: Context<'_>, alerts: &[AlertId], link: &str) -> 
         && entries.clone().take(PAGE_ALERTS_MAX).any(|(id, entry)| {
             !entry.alert.is_resolved(cx.now) && !cx.view.is_escalation_muted(id, entry, cx.now)
         });
-    let mut next =
-        entries.take(PAGE_ALERTS_MAX).map(|(id, it)| cx.view.next_by_hand(id, it, cx.user(), cx.now));
+    let mut next = entries
+        .take(PAGE_ALERTS_MAX)
+        .map(|(id, it)| cx.view.next_by_hand(id, it, cx.user(), cx.now));
     let next = next.find(|it| !it.is_empty()).or_else(|| has_choice.then(Vec::new));
     html! { @if let Some(next) = next {
         a.btn.escalate href=(Purpose::Escalate.link(link)) {

@@ -66,7 +66,13 @@ impl View {
 
     /// Returns the receivers that a manual escalation of a firing alert would notify, given its
     /// `author` if that is known.
-    pub(crate) fn next_by_hand(&self, id: AlertId, entry: &Entry, author: Option<&str>, now: Timestamp) -> Vec<Arc<str>> {
+    pub(crate) fn next_by_hand(
+        &self,
+        id: AlertId,
+        entry: &Entry,
+        author: Option<&str>,
+        now: Timestamp,
+    ) -> Vec<Arc<str>> {
         if self.config.extensions().escalations.is_empty() {
             return Vec::new();
         }
@@ -109,7 +115,11 @@ impl View {
     ) -> Option<Duty> {
         let source = &self.config.tree.route(group.route).receiver;
         let responders = self.trail.outlook.records.responders().receivers([entry.nflog_hash]);
-        self.schedule(now).with(&responders).duty((source, receiver), firing::start(&entry.alert), false)
+        self.schedule(now).with(&responders).duty(
+            (source, receiver),
+            firing::start(&entry.alert),
+            false,
+        )
     }
 
     /// Returns whether an alert is a person's: they have acknowledged it, or one of its routes, a
@@ -135,7 +145,10 @@ impl View {
             .all_active(entry.nflog_hash, now)
             .any(|it| is_person(&it.created_by))
             || routes.any(|it| pages(&it.receiver) || has_step(it))
-            || self.schedule(now).responder_steps(entry.nflog_hash).any(|step| pages(&step.receiver))
+            || self
+                .schedule(now)
+                .responder_steps(entry.nflog_hash)
+                .any(|step| pages(&step.receiver))
     }
 
     /// Returns whether every integration of a step's receiver has received it in a group.

@@ -31,7 +31,8 @@ impl Pages<'_> {
                 // A mute, a failed receipt and a new firing all make an alert unconfirmed.
                 let is_current = |at| firing::started_by(entry, at);
                 logged.fires(hash)
-                    || logged.is_unconfirmed(hash) && logged.last_fired(hash).is_some_and(is_current)
+                    || logged.is_unconfirmed(hash)
+                        && logged.last_fired(hash).is_some_and(is_current)
             });
             is_logged || self.pending.get(&key).is_some_and(|pending| has(&pending.alerts, hash))
         };

@@ -306,7 +306,9 @@ impl Incident {
         for event in history.escalation_events(&period) {
             let all = event.alerts.iter().map(|it| &history.alerts[*it as usize].0);
             let all = all.filter(|it| own.contains(&it.nflog_hash()));
-            let escalated = |labels: &Labels| IncidentEvent::Escalated(labels.clone(), event.escalation.clone());
+            let escalated = |labels: &Labels| {
+                IncidentEvent::Escalated(labels.clone(), event.escalation.clone())
+            };
             self.events.extend(all.map(|labels| (event.at, escalated(labels))));
         }
     }
@@ -483,7 +485,8 @@ impl Incident {
                 IncidentEvent::Escalated(labels, request) => {
                     let mut fields = vec![("matchers", equal_matchers(labels))];
                     fields.push(("author", Out::text(&request.created_by)));
-                    fields.extend(request.receiver.iter().map(|name| ("receiver", Out::text(name))));
+                    fields
+                        .extend(request.receiver.iter().map(|name| ("receiver", Out::text(name))));
                     ("escalate", map(fields))
                 }
                 IncidentEvent::Overridden(it) => {

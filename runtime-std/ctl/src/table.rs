@@ -107,8 +107,8 @@ const ALERT: Command = Command {
         },
         Command {
             more: "Each value is a matcher, as for `alert query`; all must match. It ends the \
-                   acknowledgements of the matching alerts. Later steps keep their spacing. Without \
-                   --to, it is an error if none of them has a next step.",
+                   acknowledgements of the matching alerts. Later steps keep their spacing. \
+                   Without --to, it is an error if none of them has a next step.",
             examples: &[
                 ("alert escalate DiskFull -c 'I need help'", "page the next person now"),
                 ("alert escalate DiskFull --to=network-duty", "page another team"),

@@ -202,7 +202,7 @@ fn due(path: &Path<'_>) -> Times {
 fn is_moved(path: &Path<'_>, duty: &Duty, period: Span) -> bool {
     let skew = 2.0 * path.facts.cluster.skew;
     let moved = |at: f64| Span::new(at - skew, at + duty.after + skew + PROCESSING);
-    path.facts.escalations(path.alert).any(|at| moved(at).overlaps(period))
+    path.facts.moves(path.alert).any(|at| moved(at).overlaps(period))
 }
 
 /// Returns when a member has confirmed that it made a duty's step due, within a period.
@@ -271,8 +271,7 @@ fn inherited_at(path: &Path<'_>, duty: &Duty, started: f64) -> Option<f64> {
 /// the alert had reached that before.
 fn may_be_passed(path: &Path<'_>, duty: &Duty, period: Span) -> bool {
     let Path { facts, alert, .. } = *path;
-    requested_at(path, duty, period).is_none()
-        && facts.escalations(alert).any(|at| period.contains(at))
+    requested_at(path, duty, period).is_none() && facts.moves(alert).any(|at| period.contains(at))
 }
 
 /// Returns whether a page may fall due again within a period.
@@ -333,7 +332,7 @@ fn due_by(path: &Path<'_>, duty: &Duty) -> Times {
     // A manual escalation ends the wait of the count that runs then.
     let skew = 2.0 * facts.cluster.skew;
     let shortened = |wait: Span| {
-        let later = facts.escalations(alert).filter(|at| *at > wait.from - skew);
+        let later = facts.moves(alert).filter(|at| *at > wait.from - skew);
         Span::new(wait.from, later.fold(wait.until, |until, at| until.min(at - skew - 0.001)))
     };
     let stops = stops(path);
@@ -383,6 +382,11 @@ fn resets(path: &Path<'_>) -> Times {
 
 /// As [`resets`], without the acknowledgements.
 pub(super) fn interruptions(path: &Path<'_>) -> Times {
+    possible_ends(path).or(&path.state.muted.may)
+}
+
+/// Returns the periods in which a member may take the firing for ended.
+pub(super) fn possible_ends(path: &Path<'_>) -> Times {
     let Path { facts, webhook, alert, state, .. } = *path;
     let reposted =
         |at| state.firing.next_post(at).min(state.firing.valid.must.complement().next(at));
@@ -409,11 +413,9 @@ pub(super) fn interruptions(path: &Path<'_>) -> Times {
             .or(&new_starts.map(|it| Span::new(it.at, it.at + 0.001)).collect())
     });
     let resolutions = facts.run.attempts.iter().filter(|it| it.resolved.contains(&alert));
-    Times::from_iter(ends)
-        .or(&resolutions
-            .map(|it| Span::new(it.at, facts.finished(it).max(reposted(it.at))))
-            .collect())
-        .or(&state.muted.may)
+    Times::from_iter(ends).or(&resolutions
+        .map(|it| Span::new(it.at, facts.finished(it).max(reposted(it.at))))
+        .collect())
 }
 
 /// Returns the pages of each period in which a member's count must run.
@@ -435,7 +437,7 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
     let unattended = state.firing.valid.must.and(&facts.configured(webhook, member).must);
     let flushes = flush::times(path);
     let sharing = facts.siblings(alert).filter(|_| duty.is_per_group).chain([alert]);
-    let mut moves = Vec::from_iter(sharing.flat_map(|it| facts.escalations(it)));
+    let mut moves = Vec::from_iter(sharing.flat_map(|it| facts.moves(it)));
     moves.sort_by(f64::total_cmp);
     // From the start of the last count to the end of its unattended period.
     let mut counted = Span::new(NEVER, 0.0);

@@ -22,7 +22,7 @@ pub enum Harm {
 }
 
 /// The harm of the checks whose names begin with a text. The first match applies.
-const BY_NAME: [(&str, Harm); 33] = [
+const BY_NAME: [(&str, Harm); 35] = [
     ("operation: the run completes", Harm::Aborted),
     ("lost page:", Harm::LostPage),
     ("calls: a due alert", Harm::LatePage),
@@ -36,6 +36,7 @@ const BY_NAME: [(&str, Harm); 33] = [
     ("heartbeats: a gap", Harm::LatePage),
     ("manual: it goes", Harm::LatePage),
     ("receipts: a lost page", Harm::LatePage),
+    ("responder: a request", Harm::LatePage),
     ("schedules:", Harm::LatePage),
     ("answers: an answer acknowledges", Harm::NeedlessPage),
     ("calls: none", Harm::NeedlessPage),
@@ -46,6 +47,7 @@ const BY_NAME: [(&str, Harm); 33] = [
     ("manual:", Harm::NeedlessPage),
     ("memory:", Harm::NeedlessPage),
     ("muting:", Harm::NeedlessPage),
+    ("responder:", Harm::NeedlessPage),
     ("withdrawal: an acknowledged", Harm::NeedlessPage),
     ("withdrawal: an ended", Harm::NeedlessPage),
     ("group status: a firing group", Harm::Resolution),

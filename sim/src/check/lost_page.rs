@@ -13,11 +13,12 @@ use super::{
     Findings,
     deadline::{Path, paths},
     findings::describe,
+    responder,
 };
 use crate::{
     facts::{Facts, NEVER, PROCESSING},
     rules,
-    schedule::{Alert, Medium, Span, Times},
+    schedule::{Alert, Medium, Role, Span, Times},
 };
 
 /// For how long a due page can be missing until it counts as lost.
@@ -90,6 +91,9 @@ fn responsibilities(path: &Path<'_>) -> Vec<(f64, Times)> {
     let resolutions = routed.filter(|it| it.resolved.contains(&alert));
     let restarts = resolutions.map(|it| Span::new(it.at, it.at + PROCESSING)).collect();
     let unattended = unacknowledged.minus(&restarts);
+    if role == Role::Responder {
+        return vec![(0.0, unattended.and(&responder::certain(path)))];
+    }
     let duties = facts.duties(role, member).into_iter();
     duties.map(|duty| (duty.after, unattended.and(&duty.shifts.must))).collect()
 }

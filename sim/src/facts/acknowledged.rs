@@ -4,7 +4,7 @@ use super::{Bounds, Cluster, Facts, Firing, NEVER, PROCESSING, firing::Update, m
 use crate::{
     rules,
     run::Receipt,
-    schedule::{Outage, OutageKind, Span, Times},
+    schedule::{Escalation, Outage, OutageKind, Span, Times},
 };
 
 /// Returns the facts of an alert by member.
@@ -184,15 +184,29 @@ impl Cluster<'_> {
 }
 
 impl Facts<'_> {
-    /// Returns the times of the manual escalations that may have moved the steps of an alert.
+    /// Returns the times of the manual escalations that may have applied to an alert.
     pub(crate) fn escalations(&self, alert: usize) -> impl Iterator<Item = f64> {
+        self.requests(alert).map(|request| request.at)
+    }
+
+    /// Returns the times of those that may have moved its steps.
+    pub(crate) fn moves(&self, alert: usize) -> impl Iterator<Item = f64> {
+        self.requests(alert).filter(|request| !request.names_receiver).map(|request| request.at)
+    }
+
+    /// Returns the times of those that may have paged the responder.
+    pub(crate) fn responder_requests(&self, alert: usize) -> impl Iterator<Item = f64> {
+        self.requests(alert).filter(|request| request.names_receiver).map(|request| request.at)
+    }
+
+    fn requests(&self, alert: usize) -> impl Iterator<Item = &Escalation> {
         let all = self.schedule.escalations.iter().zip(&self.run.escalations);
         all.filter(move |(it, receipt)| {
             receipt.may_exist
                 && it.selector.matches(&self.schedule.alerts[alert])
                 && (receipt.steps.is_empty() || receipt.steps.iter().any(|it| it.0 == Some(alert)))
         })
-        .map(|it| it.0.at)
+        .map(|(request, _)| request)
     }
 
     /// Returns the periods from a restart of a single server to a post that must begin a new

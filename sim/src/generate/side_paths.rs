@@ -175,7 +175,12 @@ impl Drawing<'_> {
                 let from = self.period(&[1.0]).from;
                 (Selector::Group(self.below(3)), from + 60.0 * self.rng.unit())
             };
-            self.schedule.escalations.push(Escalation { at, member, selector });
+            self.schedule.escalations.push(Escalation {
+                at,
+                member,
+                selector,
+                names_receiver: false,
+            });
         }
     }
 
@@ -195,7 +200,7 @@ impl Drawing<'_> {
         let (member, span) = (self.below(self.schedule.members), Span::new(from, from + 60.0));
         self.schedule.acknowledgements.push(Acknowledgement { member, selector, span });
         let (member, at) = (self.below(self.schedule.members), from + 80.0 * self.rng.unit());
-        self.schedule.escalations.push(Escalation { at, member, selector });
+        self.schedule.escalations.push(Escalation { at, member, selector, names_receiver: false });
     }
 
     /// Makes the primary receiver a phone. Its calls have no URL to change, and no group labels.

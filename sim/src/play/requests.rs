@@ -143,7 +143,11 @@ impl<'a> Requests<'a> {
             }
             Event::Escalate(index, it) => {
                 self.escalations[index].may_exist = true;
-                post(it.member, "escalations", matching(it.selector, 0))
+                let mut body = matching(it.selector, 0);
+                if it.names_receiver {
+                    body["receiver"] = "responder".into();
+                }
+                post(it.member, "escalations", body)
             }
             Event::Withdraw => {
                 let member = |index: usize| schedule.acknowledgements[index].member;

@@ -161,7 +161,7 @@ fn split(schedule: &Schedule, attempt: Attempt) -> Vec<Attempt> {
         return vec![attempt];
     }
     let groups: BTreeSet<usize> = attempt.alerts().map(|it| schedule.alerts[it].group).collect();
-    let is_regrouped = !schedule.webhooks[attempt.webhook].role.is_in_rota()
+    let is_regrouped = !schedule.is_in_rota(schedule.webhooks[attempt.webhook].role)
         && schedule
             .reloads
             .iter()

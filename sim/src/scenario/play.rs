@@ -128,7 +128,8 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
         Step::Escalate { matchers, receiver, author } => {
             let matchers: Vec<Value> = matchers.iter().map(Matcher::json).collect();
             let author = author.as_deref().unwrap_or("scenario");
-            let body = json!({"matchers": matchers, "createdBy": author, "receiver": receiver}).to_string();
+            let body = json!({"matchers": matchers, "createdBy": author, "receiver": receiver})
+                .to_string();
             request_text(target, "POST", "/api/v2/escalations", &body, 200)?;
         }
         Step::Override { name, body } => {

@@ -85,8 +85,11 @@ pub struct Escalation {
     pub at: f64,
     /// The member that gets the request.
     pub member: usize,
-    /// The alerts that it escalates if they have a next step.
+    /// The alerts that it escalates if it can.
     pub selector: Selector,
+    /// Whether it pages [`Role::Responder`](super::Role::Responder) instead of the next step.
+    #[serde(default)]
+    pub names_receiver: bool,
 }
 
 /// A beat of the heartbeat `job`.

@@ -214,6 +214,12 @@ impl Schedule {
         !role.is_in_rota() || self.alerts[alert].group < Rota::GROUPS
     }
 
+    /// Returns whether the groups of the rota's routes notify a receiver. Those routes come first,
+    /// so they page the responder too.
+    pub fn is_in_rota(&self, role: Role) -> bool {
+        role.is_in_rota() || role == Role::Responder && self.rota.is_some()
+    }
+
     /// Returns the key `on_failure` that names a fallback receiver, if that exists.
     pub(super) fn on_failure(&self, fallback: Role) -> String {
         let (receiver, after) = (name(fallback, Layout::Plain), self.settings.fallback_after);
@@ -276,6 +282,7 @@ pub(crate) fn name(role: Role, layout: Layout) -> String {
         Role::Primary if layout == Layout::Renamed => "crew".into(),
         Role::Primary => "team".into(),
         Role::Other => "others".into(),
+        Role::Responder => "responder".into(),
         Role::Step(step) => format!("step{step}"),
         Role::Fallback => "fallback".into(),
         Role::StepFallback => "step-fallback".into(),

@@ -104,6 +104,8 @@ pub enum Role {
     PersonFallback(usize),
     /// The fallback of the rota's `on_call` receiver for a level.
     LevelFallback(usize),
+    /// A receiver that only manual escalations name.
+    Responder,
 }
 
 /// An attempt to deliver a notification, as the webhook sees it.

@@ -23,6 +23,7 @@ mod missed_calls;
 mod networks;
 mod old_pages;
 mod owed;
+mod paging;
 mod polls;
 mod pushover;
 mod recipients;

@@ -1,5 +1,6 @@
 //! The tools of a responder: manual escalations, filters, rows, exports and `campanactl`.
 
+mod access;
 mod filters;
 mod markdown;
 mod pages;

@@ -3,6 +3,7 @@
 mod coverage;
 mod files;
 mod on_call;
+mod paging;
 mod reports;
 mod strictness;
 

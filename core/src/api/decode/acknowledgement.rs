@@ -111,7 +111,8 @@ fn draft(kind: &Kind, body: &[u8], mode: Mode) -> Result<EscalationDraft, Refusa
     draft.starts_at = raw.starts_at.map(|it| it.at);
     draft.ends_at = raw.ends_at.map(|it| it.at);
     let fingerprints = raw.fingerprints.as_ref().map(|all| all.iter().map(|it| &**it));
-    let selection = limit_to_seen(draft, fingerprints, raw.seen_at.as_deref()).map_err(|why| refuse(&why))?;
+    let selection =
+        limit_to_seen(draft, fingerprints, raw.seen_at.as_deref()).map_err(|why| refuse(&why))?;
     Ok(EscalationDraft { selection, receiver: raw.receiver.map(Into::into) })
 }
 

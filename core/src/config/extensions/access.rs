@@ -31,7 +31,11 @@ keys! {
 }
 
 /// Reads the section, and adds the schedules that it names to `schedules`.
-pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>, schedules: &mut Vec<Name>) -> Result<Rules, Abort> {
+pub(super) fn read(
+    at: &Cursor<'_>,
+    context: &Context<'_>,
+    schedules: &mut Vec<Name>,
+) -> Result<Rules, Abort> {
     let mut rules = Rules { location: location(at), ..Rules::default() };
     let (mut groups, mut tokens) = (Vec::new(), Vec::new());
     at.fields(AccessKeys::NAMES, |key, at| match key {
@@ -43,7 +47,9 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>, schedules: &mut Vec<N
             })
             .map(drop),
         "anonymous" => read_permissions(&at).map(|may| rules.anonymous = may),
-        _ => at.items(|_, at| read_grant(&at, context, &mut rules, &mut groups, schedules)).map(drop),
+        _ => {
+            at.items(|_, at| read_grant(&at, context, &mut rules, &mut groups, schedules)).map(drop)
+        }
     })?;
     let separator = rules.proxy.as_ref().map_or(b',', |it| it.groups_separator);
     groups.iter().try_for_each(|(name, at)| check_group(at, name, separator, context))?;

@@ -126,7 +126,12 @@ pub(in crate::engine) fn is_same_integration(one: &Key, other: &Key) -> bool {
 
 impl NotificationLog {
     /// Returns the keys under which the integration of `key` can be notified of an alert.
-    pub(in crate::engine) fn keys_like(&self, state: &StateRef<'_>, entry: &alert::Entry, key: &Key) -> Vec<Key> {
+    pub(in crate::engine) fn keys_like(
+        &self,
+        state: &StateRef<'_>,
+        entry: &alert::Entry,
+        key: &Key,
+    ) -> Vec<Key> {
         let config = state.config;
         if config.integration(key).is_none() {
             return Vec::new();
@@ -393,11 +398,17 @@ impl NotificationLog {
                 own.keys().copied().filter(|name| steps.selectable(name).is_some())
             });
             let schedules = &config.extensions().schedules;
-            let responders = if self.responders.is_empty() { Vec::new() } else { self.responders.receivers(hashes()) };
+            let responders = if self.responders.is_empty() {
+                Vec::new()
+            } else {
+                self.responders.receivers(hashes())
+            };
             let added = responders.iter().flat_map(|responder| {
                 own.keys().copied().filter(|name| schedules.leads_to(responder, name))
             });
-            for (from, entry) in named.chain(channels).chain(added).filter_map(|name| own.get(name)).flatten() {
+            for (from, entry) in
+                named.chain(channels).chain(added).filter_map(|name| own.get(name)).flatten()
+            {
                 if hashes().iter().any(|&hash| entry.is_open(hash) || has(&entry.resolved, hash)) {
                     copies.push((
                         Key { group_key: group_key.clone(), ..(*from).clone() },

@@ -142,8 +142,9 @@ impl NotificationLog {
         let config = state.config;
         let routes = entry.routes.iter().map(|route| config.tree.route(*route));
         let schedules = &config.extensions().schedules;
-        let responder_route = (self.responders.can_notify(schedules, [entry.nflog_hash], &old.receiver))
-            .then(|| config.responder_route(&entry.alert.labels, state.now.wall).id);
+        let responder_route =
+            (self.responders.can_notify(schedules, [entry.nflog_hash], &old.receiver))
+                .then(|| config.responder_route(&entry.alert.labels, state.now.wall).id);
         let can_notify = |route: &Route| {
             config.can_notify(route, &old.receiver) || responder_route == Some(route.id)
         };

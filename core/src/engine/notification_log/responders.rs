@@ -47,8 +47,9 @@ impl NotificationLog {
         let steps = &config.extensions().steps;
         let keys =
             self.entries.keys_of(group_key).chain(log::keys_of(self.ledger.pending(), group_key));
-        let keys = keys
-            .filter(|key| !steps.can_notify(source, &key.receiver) && self.is_responder(config, key));
+        let keys = keys.filter(|key| {
+            !steps.can_notify(source, &key.receiver) && self.is_responder(config, key)
+        });
         let names = keys.filter_map(|key| Some(&config.receiver(&key.receiver)?.name));
         BTreeSet::from_iter(names).into_iter().collect()
     }

@@ -12,7 +12,10 @@ use crate::{
     nflog::hashes::sorted,
     on_call::{
         Acknowledgement, AcknowledgementError, EscalatedStep, EscalationDraft, EscalationError,
-        ManualEscalation, acknowledgement::ACKNOWLEDGED_ALERTS_MAX, manual::{MANUAL_ESCALATIONS_MAX, Move}, responder::RESPONDERS_MAX,
+        ManualEscalation,
+        acknowledgement::ACKNOWLEDGED_ALERTS_MAX,
+        manual::{MANUAL_ESCALATIONS_MAX, Move},
+        responder::RESPONDERS_MAX,
     },
     route::Route,
 };
@@ -45,8 +48,13 @@ impl Unmuted {
         !self.groups(cx, id, |route| route.id == own).is_empty()
     }
 
-    /// Returns the groups of some of an alert's routes in which it is not muted, with the receivers.
-    fn groups<'c>(&mut self, cx: &mut Context<'c>, id: AlertId, is_wanted: impl Fn(&Route) -> bool) -> Vec<(&'c Arc<str>, GroupId)> {
+    /// Returns an alert's groups on the wanted routes in which it is not muted, with the receivers.
+    fn groups<'c>(
+        &mut self,
+        cx: &mut Context<'c>,
+        id: AlertId,
+        is_wanted: impl Fn(&Route) -> bool,
+    ) -> Vec<(&'c Arc<str>, GroupId)> {
         let config = cx.state.config;
         let now = cx.state.now.wall;
         let entry = cx.state.alert(id);
@@ -188,7 +196,8 @@ fn next_step(
         let with_muted = routes.map(|route| (&route.receiver, iter::empty));
         if next(None).is_some() {
             EscalationError::OnlyAuthor
-        } else if schedule.next_by_hand(with_muted, entry.nflog_hash, &entry.alert, None).is_some() {
+        } else if schedule.next_by_hand(with_muted, entry.nflog_hash, &entry.alert, None).is_some()
+        {
             EscalationError::Muted
         } else {
             EscalationError::NoNextStep

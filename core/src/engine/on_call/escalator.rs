@@ -12,10 +12,13 @@
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::{mem::take, time::Duration};
 
-use super::{time_intervals, counts::{
-    end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, share_in_group,
-    update_count, was_stopped_late,
-}};
+use super::{
+    counts::{
+        end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, share_in_group,
+        update_count, was_stopped_late,
+    },
+    time_intervals,
+};
 use crate::{
     alert::{self, firing::POST_SPREAD},
     config::{Config, Receiver},
@@ -120,7 +123,11 @@ impl Escalator {
     }
 
     /// Takes the next group that may have a step due.
-    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>, records: &OnCallStore) -> Option<GroupId> {
+    pub(super) fn pop_due(
+        &mut self,
+        state: &mut StateRef<'_>,
+        records: &OnCallStore,
+    ) -> Option<GroupId> {
         let now = state.now.instant;
         // The start delay applies to steps as it does to flushes.
         if now < state.groups.start_at() {
@@ -262,7 +269,12 @@ impl Escalator {
     }
 
     /// Checks the groups of an alert, except those whose first flush will do so.
-    pub(super) fn check_groups(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
+    pub(super) fn check_groups(
+        &mut self,
+        state: &mut StateRef<'_>,
+        records: &OnCallStore,
+        id: AlertId,
+    ) {
         let now = state.now;
         let config = state.config;
         let alert = state.alerts.get(id).expect("it was just posted");
@@ -443,14 +455,23 @@ impl Evaluation<'_> {
 
 /// Returns whether a group exists and can have steps: those of its receiver, or of a responder.
 #[inline]
-pub(in crate::engine) fn escalates(state: &StateRef<'_>, records: &OnCallStore, id: GroupId) -> bool {
+pub(in crate::engine) fn escalates(
+    state: &StateRef<'_>,
+    records: &OnCallStore,
+    id: GroupId,
+) -> bool {
     let Some(group) = state.groups.get(id) else { return false };
     state.config.extensions().escalates(&state.config.tree.route(group.route).receiver)
         || !state.responders(records.responders(), id).is_empty()
 }
 
 /// Returns whether an alert can have steps on one of its routes.
-fn may_have_steps(config: &Config, records: &OnCallStore, route: &Route, alert: &alert::Entry) -> bool {
+fn may_have_steps(
+    config: &Config,
+    records: &OnCallStore,
+    route: &Route,
+    alert: &alert::Entry,
+) -> bool {
     config.extensions().escalates(&route.receiver)
         || records.responders().of(alert.nflog_hash).next().is_some()
 }

@@ -41,7 +41,9 @@ fn update_pages(
     misses: &Range<Timestamp>,
 ) {
     records.update_messages(now, hash, evidence, |_, _, message| !misses.contains(&message.as_of));
-    records.update_responders(now, hash, evidence, |_, responder| !misses.contains(&responder.added_at));
+    records.update_responders(now, hash, evidence, |_, responder| {
+        !misses.contains(&responder.added_at)
+    });
     records.update_counts(now, hash, evidence, |_, _, count| {
         !count.since.is_some_and(|at| misses.contains(&at))
     });
@@ -187,9 +189,13 @@ pub(in crate::engine) fn on_entry(
         for &hash in &*entry.resolved {
             records.update_acknowledgements(at, hash, evidence, &NOTHING);
             records.update_messages(at, hash, evidence, |_, _, _| true);
-            records.update_counts(at, hash, evidence, |records, source, _| is_first(records, source));
+            records
+                .update_counts(at, hash, evidence, |records, source, _| is_first(records, source));
             records.update_responders(at, hash, evidence, |records, _| {
-                config.tree.routes_of(&key.group_key).any(|route| is_first(records, &route.receiver))
+                config
+                    .tree
+                    .routes_of(&key.group_key)
+                    .any(|route| is_first(records, &route.receiver))
             });
         }
     }

@@ -23,7 +23,7 @@ pub(super) fn chosen(query: &Query) -> Option<&str> {
     name.filter(|_| Purpose::of(query) == Purpose::Escalate)
 }
 
-/// Returns the label of the button that pages a receiver for the `allowed` alerts, if there are any.
+/// Returns the label of the button that pages a receiver for the `allowed` alerts, if any.
 pub(super) fn button(cx: Context<'_>, receiver: &str, allowed: &[&Entry]) -> Option<String> {
     let who = people::paged_by(cx, &receiver.into(), cx.now);
     (!allowed.is_empty()).then(|| format!("Escalate now to {who}"))
@@ -32,7 +32,8 @@ pub(super) fn button(cx: Context<'_>, receiver: &str, allowed: &[&Entry]) -> Opt
 /// Renders the form that chooses a receiver. Those with an `on_call` key come first.
 pub(super) fn choice(cx: Context<'_>, query: &Query) -> Markup {
     let config = &cx.view.config;
-    let has_schedule = |receiver: &&Receiver| config.extensions().schedules.target(&receiver.name).is_some();
+    let has_schedule =
+        |receiver: &&Receiver| config.extensions().schedules.target(&receiver.name).is_some();
     let (on_call, mut others): (Vec<_>, Vec<_>) = config.receivers.iter().partition(has_schedule);
     others.retain(|receiver| !receiver.integrations.is_empty());
     let option = |name: &Arc<str>| {

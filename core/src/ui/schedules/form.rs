@@ -32,7 +32,9 @@ pub(super) fn form(
         p { (period(cx, start, end)) }
         (access::limits(cx, Permission::Override))
         @if cx.may(Permission::Override) && !cx.may_override(&schedule.name) {
-            p #limits.error { "Your permission " code { "override" } " does not cover this schedule." }
+            p #limits.error {
+                "Your permission " code { "override" } " does not cover this schedule."
+            }
         } @else if cx.may(Permission::Override) {
             form.card #take method="post" action=(back) {
                 (no_default_button())

@@ -26,7 +26,7 @@ receivers:
   on_failure: {receiver: chat, after: 1s}
 ";
 
-const EXTENSIONS: &str = "
+pub(super) const EXTENSIONS: &str = "
 people: [{name: ann, via: {push: ann-push}}, {name: bob, via: {push: bob-push}}]
 schedules:
 - {name: db, location: UTC, fallback: chat,
@@ -68,7 +68,7 @@ impl Team {
         Self::start_with(&EXTENSIONS.replace("}]}]", step))
     }
 
-    fn start_with(extensions: &str) -> Self {
+    pub(super) fn start_with(extensions: &str) -> Self {
         let directory = campana_tests::tempdir();
         fs::write(directory.path().join("e.yml"), extensions).expect("it is ours");
         let flags = ["--config.extensions-file=e.yml", "--dispatch.warm-up=0s"];

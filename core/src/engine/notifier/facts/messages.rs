@@ -6,11 +6,7 @@ use core::time::Duration;
 use crate::{
     alert::firing::{self, POST_SPREAD},
     config::Config,
-    engine::{
-        context::Context,
-        notification_log::group_key,
-        sender::sender_of,
-    },
+    engine::{context::Context, notification_log::group_key, sender::sender_of},
     hash::Fingerprint,
     id::AlertId,
     label::Labels,

@@ -173,7 +173,8 @@ pub(crate) fn successors(
     if own.clone().any(|route| cx.notifies(route, &responders, &key.receiver)) {
         return None;
     }
-    let keys = own.flat_map(|route| due::successor_keys(cx, &route.receiver, &responders, key, page.since));
+    let keys = own
+        .flat_map(|route| due::successor_keys(cx, &route.receiver, &responders, key, page.since));
     Some(Vec::from_iter(keys.map(under))).filter(|pages| !pages.is_empty())
 }
 

@@ -68,7 +68,13 @@ fn add_on_call(cx: &Context<'_>, open: &Open, plan: &Plan, may_be_step: bool, ne
 }
 
 /// Adds the acknowledgements, and the latest due step of the escalations of the receiver `source`.
-fn add_escalation<'a>(cx: &Context<'_>, schedule: Schedule<'a>, plan: &'a Plan, source: Option<&'a Arc<str>>, news: &mut News) {
+fn add_escalation<'a>(
+    cx: &Context<'_>,
+    schedule: Schedule<'a>,
+    plan: &'a Plan,
+    source: Option<&'a Arc<str>>,
+    news: &mut News,
+) {
     let now = cx.state.now.wall;
     let recipient = schedule.recipient(source, &plan.log_key.receiver, None);
     for copy in plan.notification.alerts.iter().filter(|copy| !copy.resolved) {

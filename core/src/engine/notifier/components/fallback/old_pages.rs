@@ -79,7 +79,12 @@ impl Fallbacks {
 
     /// Returns the digests that replace the receiver of a key: its own, and those of the `on_call`
     /// receivers that select it for that group or as responders of some alerts.
-    fn replacing<'a>(&'a self, cx: &Context<'_>, key: &Key, hashes: &[u64]) -> impl Iterator<Item = &'a Digest> {
+    fn replacing<'a>(
+        &'a self,
+        cx: &Context<'_>,
+        key: &Key,
+        hashes: &[u64],
+    ) -> impl Iterator<Item = &'a Digest> {
         let config = cx.state.config;
         let own = self.digests.binary_search_by(|digest| digest.failed.cmp(&key.receiver)).ok();
         let own = own.map(|index| &self.digests[index]).filter(|own| own.watched.is_empty());
@@ -90,7 +95,7 @@ impl Fallbacks {
                 && selected.any(|person| *person == key.receiver)
                 && (is_digest(&key.group_key)
                     || config.tree.routes_of(&key.group_key).any(can_notify)
- || cx.is_responder(hashes.iter().copied(), &digest.failed))
+                    || cx.is_responder(hashes.iter().copied(), &digest.failed))
         };
         let watching = self.watching.iter().map(|index| &self.digests[*index]);
         own.into_iter().chain(watching.filter(selects))

@@ -280,8 +280,9 @@ fn watched<'a, 'p>(
     // The person may also be on call for other teams, or at another level. A page counts only if
     // its group can notify `failed`, and `failed` selects the person.
     let can_notify_failed = |route| config.can_notify(route, &failed.name);
-    let is_own =
-        is_digest(&key.group_key) || config.tree.routes_of(&key.group_key).any(can_notify_failed) || cx.is_responder(pending.alerts.iter().copied(), &failed.name);
+    let is_own = is_digest(&key.group_key)
+        || config.tree.routes_of(&key.group_key).any(can_notify_failed)
+        || cx.is_responder(pending.alerts.iter().copied(), &failed.name);
     if !is_own {
         return None;
     }

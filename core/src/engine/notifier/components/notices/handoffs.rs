@@ -238,7 +238,7 @@ fn alert(cx: &Context<'_>, schedule: &str, person: &str, at: Timestamp) -> Notif
     NotificationAlert { alert, fingerprint, hash, resolved: false }
 }
 
-/// Returns the firing, unsuppressed alerts that their routes, steps or responders send to a schedule.
+/// Returns the firing, unsuppressed alerts that a route, step or responder sends to a schedule.
 fn open_alerts<'a>(cx: &'a Context<'_>, schedule: &str) -> Vec<&'a alert::Entry> {
     let steps = cx.schedule();
     let tree = &cx.state.config.tree;
