@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String};
 
-use crate::label::Labels;
+use crate::{label::Labels, nflog::Key};
 
 /// The group key of the summaries of notifications above a limit. No route has such a key.
 pub(crate) const SUMMARY_KEY: &str = "{}/limit:{}";
@@ -40,4 +40,11 @@ pub(crate) fn digest_key(failed: &str) -> String {
 pub(crate) fn failed_receiver(group_key: &str) -> Option<&str> {
     let labels = group_key.strip_prefix(PREFIX)?;
     labels.strip_prefix("{undelivered=\"")?.strip_suffix(" was not reached\"}")
+}
+
+/// Returns the least key of a digest. Keys are sorted by group key, so the others follow it without
+/// a gap.
+pub(crate) fn first_key() -> Key {
+    let none = Default::default;
+    Key { group_key: PREFIX.into(), receiver: none(), integration: none(), index: 0 }
 }

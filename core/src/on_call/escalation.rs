@@ -41,6 +41,8 @@ pub(crate) struct Count {
     /// The start of the count which that end stopped, in case the end is revoked.
     pub(crate) ended_since: Option<Timestamp>,
     pub(crate) group: Option<GroupStart>,
+    /// When a time interval last passed the count on to this receiver from another one.
+    pub(crate) passed_at: Option<Timestamp>,
 }
 
 /// The earlier start that an alert has taken from its group, for escalations with `per: group`.
@@ -149,6 +151,7 @@ impl Count {
         if (own.since, own.end) == (other.since, other.end) {
             own.not_before = own.not_before.max(other.not_before);
             own.ended_since = own.ended_since.max(other.ended_since);
+            own.passed_at = own.passed_at.max(other.passed_at);
             own.group = core::cmp::max_by_key(own.group, other.group, |it| {
                 it.map(|it| (it.own, Reverse(it.since), it.moved.map(Reverse)))
             });
@@ -319,6 +322,8 @@ impl<'a> Schedule<'a> {
         }
         if is_on_call {
             let first = DueStep::new(source, self.start(hash, since), Duration::ZERO);
+            // A route that takes over pages its person, even if they had the alert the day before.
+            let began = count.passed_at.map_or(began, |at| began.max(at.min(self.now)));
             let due_at =
                 if self.is_call_for_help(hash, own) { began } else { self.start(hash, began) };
             steps.insert(0, DueStep { due_at, ..first });

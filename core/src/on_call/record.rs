@@ -239,6 +239,7 @@ impl Fields {
                 end: self.end(),
                 ended_since: self.time("ended-since"),
                 group: self.group_start(),
+                passed_at: self.time("passed"),
             }),
             Id::ManualEscalation(id) => {
                 let alerts = codec::take_numbers(&mut self.0, "alerts");
@@ -328,6 +329,7 @@ impl Fields {
                 self.put_time("not-before", count.not_before);
                 self.put_time("since", count.since);
                 self.put_time("ended-since", count.ended_since);
+                self.put_time("passed", count.passed_at);
                 if let Some(group) = count.group {
                     self.put_time("group-since", group.since);
                     self.put_time("group-for", group.own);

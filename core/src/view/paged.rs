@@ -1,14 +1,14 @@
 //! Whether a person has been paged for an alert, which lets them answer outside their scopes.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::vec::Vec;
 
 use super::View;
 use crate::{
     alert::{Entry, firing},
     config::Config,
     cow::Sorted,
-    digest_key::digest_key,
-    nflog::{Key, Log, Pending, hashes::has},
+    digest_key,
+    nflog::{Key, Log, Pending, hashes::has, log},
 };
 
 /// The notifications that were sent, or are being sent.
@@ -26,27 +26,33 @@ impl Pages<'_> {
         let config = self.config;
         let Some(person) = config.extensions().schedules.person(person) else { return false };
         let hash = entry.nflog_hash;
-        let has_alert = |key: Key| {
-            let is_logged = self.log.notified(&key).is_some_and(|logged| {
+        let is_logged = |key: &Key| {
+            self.log.notified(key).is_some_and(|logged| {
                 // A mute, a failed receipt and a new firing all make an alert unconfirmed.
                 let is_current = |at| firing::started_by(entry, at);
                 logged.fires(hash)
                     || logged.is_unconfirmed(hash)
                         && logged.last_fired(hash).is_some_and(is_current)
-            });
-            is_logged || self.pending.get(&key).is_some_and(|pending| has(&pending.alerts, hash))
+            })
+        };
+        let is_pending =
+            |key: &Key| self.pending.get(key).is_some_and(|own| has(&own.alerts, hash));
+        let has_alert = |key: &Key| {
+            person.via.values().any(|channel| *channel == key.receiver)
+                && (is_logged(key) || is_pending(key))
         };
         let mut routes = Vec::new();
         config.tree.matches(&entry.alert.labels, &mut routes);
-        let groups = routes.iter().map(|id| config.tree.route(*id));
-        let groups = groups.map(|route| route.group_key(&route.group_labels(&entry.alert.labels)));
-        let replaced = config.receivers.iter().filter(|receiver| receiver.on_failure.is_some());
-        let digests = replaced.map(|receiver| digest_key(&receiver.name));
-        let channels = person.via.values().filter_map(|name| config.receiver(name));
-        groups.chain(digests).any(|group_key| {
-            let group_key: Arc<str> = group_key.into();
-            channels.clone().flat_map(|channel| channel.log_keys(group_key.clone())).any(has_alert)
-        })
+        let in_group = routes.iter().map(|id| config.tree.route(*id)).any(|route| {
+            let group_key = route.group_key(&route.group_labels(&entry.alert.labels)).into();
+            let pending = log::keys_of(self.pending, &group_key);
+            self.log.keys_of(&group_key).chain(pending).any(has_alert)
+        });
+        let first_digest = digest_key::first_key();
+        let is_digest = |key: &&Key| digest_key::is_digest(&key.group_key);
+        let pending = self.pending.iter_from(&first_digest).map(|(key, _)| key);
+        let logged = self.log.keys_from(&first_digest).take_while(is_digest);
+        in_group || logged.chain(pending.take_while(is_digest)).any(has_alert)
     }
 }
 

@@ -15,7 +15,7 @@ use super::{Change, NotificationLog};
 use crate::{
     alert,
     config::{Config, Receiver},
-    digest_key::{PREFIX, is_digest},
+    digest_key::{self, is_digest},
     engine::state::StateRef,
     id::{AlertId, GroupId, RouteId},
     map::Map,
@@ -222,13 +222,7 @@ impl NotificationLog {
 
     /// Returns the keys of fallback digests that have an entry or pending alerts.
     pub(in crate::engine) fn digest_keys(&self) -> BTreeSet<&Key> {
-        // Keys are sorted by group key, so those of digests follow this one without a gap.
-        let first = Key {
-            group_key: PREFIX.into(),
-            receiver: Default::default(),
-            integration: Default::default(),
-            index: 0,
-        };
+        let first = digest_key::first_key();
         let pending = self.ledger.pending().iter_from(&first).map(|(key, _)| key);
         let is_own = |key: &&Key| is_digest(&key.group_key);
         self.entries

@@ -18,6 +18,7 @@ use crate::{
 
 /// The resolution of time intervals.
 const MINUTE: Duration = Duration::from_secs(60);
+const MINUTE_NANOS: i64 = MINUTE.as_nanos() as i64;
 
 /// How far back a change of routes is searched. After a longer downtime, the timer starts again.
 const LOOKBACK_MINUTES: u32 = 24 * 60;
@@ -70,9 +71,12 @@ fn count_to_pass(
         return None;
     }
     // Going back in time, the first route must resume exactly where the second one stops.
-    let earlier = (0..LOOKBACK_MINUTES).map(|minutes| now - MINUTE * minutes);
+    let this_minute =
+        Timestamp::from_nanos(now.as_nanos() - now.as_nanos().rem_euclid(MINUTE_NANOS));
+    let earlier = (0..LOOKBACK_MINUTES).map(|minutes| this_minute - MINUTE * minutes);
     let mut earlier = earlier.take_while(|at| *at + MINUTE >= since);
     let change = earlier.find(|at| is_active(ended, *at) || !is_active(begun, *at))?;
-    let is_seamless = change < now && is_active(ended, change) && !is_active(begun, change);
-    records.count(&ended.receiver, entry.nflog_hash).filter(|_| is_seamless)
+    let is_seamless = change < this_minute && is_active(ended, change) && !is_active(begun, change);
+    let count = records.count(&ended.receiver, entry.nflog_hash).filter(|_| is_seamless)?;
+    Some(Count { passed_at: Some(change + MINUTE), ..count })
 }

@@ -93,6 +93,18 @@ fn an_inherited_escalation_is_read_and_written() {
 }
 
 #[test]
+fn a_count_from_another_route_is_read_and_written() {
+    let times = [("not-before", 0), ("since", 1), ("passed", 2)];
+    let [not_before, since, passed_at] = [0, 1, 2].map(Timestamp::from_nanos);
+    let expected =
+        Count { not_before, since: Some(since), passed_at: Some(passed_at), ..Count::default() };
+    assert_eq!(
+        read("campana/escalation", "000000000000000a", &times, &[]),
+        Content::Count(expected)
+    );
+}
+
+#[test]
 fn a_repeated_failure_is_read_and_written() {
     let times = [("failed", 1), ("failed-again", 2)];
     let [since, at] = [1, 2].map(Timestamp::from_nanos);

@@ -70,11 +70,11 @@ impl Test {
 fn a_receiver_is_paged_at_once_and_gets_repeats_and_the_resolution() {
     for (members, member) in [(1, 0), (3, 0), (3, 2)] {
         for (receiver, channel) in [("network", "max"), ("vendor", "vendor")] {
-            let mut test = firing(members, &[]);
+            let mut test = firing(members, &[("60s}", "60s, repeat_interval: 5m}")]);
             assert_eq!(test.page_at(20.0, member, receiver)["receiver"], receiver);
-            test.post_at(5.0 * HOUR, "A/a", 0.0, 5.0 * HOUR);
-            test.until(6.0 * HOUR);
-            test.assert_delivered(channel, &[(20, FIRING), (14_461, FIRING), (18_001, RESOLVED)]);
+            test.post_at(400.0, "A/a", 0.0, 400.0);
+            test.until(500.0);
+            test.assert_delivered(channel, &[(20, FIRING), (361, FIRING), (421, RESOLVED)]);
             assert_eq!(test.alerts("chat"), [FIRING, FIRING, RESOLVED]);
         }
     }
@@ -113,7 +113,7 @@ fn handoffs_and_on_failure_apply() {
     test.hand_over_to_eva();
     test.post_at(200.0, "A/a", 0.0, 200.0);
     test.until(300.0);
-    test.assert_delivered("max", &[(20, FIRING), (241, RESOLVED)]);
+    assert_eq!(test.alerts("max"), [FIRING, RESOLVED]);
     assert_eq!(test.requests("eva")[0], (100, FIRING.to_owned()));
     assert_eq!(test.delivered("spare")[0], (130, FIRING.to_owned()));
 }

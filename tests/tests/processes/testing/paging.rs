@@ -9,6 +9,7 @@ config:
   route:
     receiver: duty
     group_by: [alertname]
+    repeat_interval: 2d
     routes:
     - {matchers: [shift=twins], receiver: day, active_time_intervals: [office], continue: true}
     - {matchers: [shift=twins], receiver: night, mute_time_intervals: [office]}
@@ -18,8 +19,11 @@ config:
     - {matchers: [shift=gap], receiver: night, active_time_intervals: [evening]}
     - {matchers: [shift=unlike], receiver: day, active_time_intervals: [office], continue: true}
     - {matchers: [shift=unlike], receiver: late, mute_time_intervals: [office]}
+    - {matchers: [shift=people], receiver: duty, active_time_intervals: [office], continue: true}
+    - {matchers: [shift=people], receiver: duty-call, mute_time_intervals: [office]}
   receivers:
   - {name: duty}
+  - {name: duty-call}
   - {name: day, log_configs: [{}]}
   - {name: night, log_configs: [{}]}
   - {name: late, log_configs: [{}]}
@@ -45,13 +49,15 @@ extensions:
   - {name: lead, log_configs: [{}]}
   escalations:
   - receiver: duty
-    matchers: [alertname=A]
+    matchers: [alertname=A, shift!=people]
     steps: [{after: 5m, receiver: duty-call}, {after: 15m, receiver: backup}]
   - {receiver: duty, matchers: [alertname=Own], steps: [{after: 5m, receiver: duty-call}]}
   - {receiver: duty, matchers: [alertname=Rounds],
      steps: [{after: 5m, receiver: backup}], repeat: 20m}
   - {receiver: day, steps: &steps [{after: 15m, receiver: second}, {after: 30m, receiver: lead}]}
   - {receiver: night, steps: *steps}
+  - {receiver: duty, matchers: [shift=people], steps: [{after: 5m, receiver: backup}]}
+  - {receiver: duty-call, steps: [{after: 5m, receiver: backup}]}
   - {receiver: late, steps: [{after: 30m, receiver: lead}]}
 tests:";
 
@@ -116,6 +122,22 @@ fn a_timer_continues_on_the_route_that_takes_over_with_the_same_steps() {
 }
 
 #[test]
+fn the_person_of_a_route_that_returns_is_paged_again() {
+    let tests = "
+- begins: 2026-01-05T17:31:00Z
+  events: [{post: {alertname: A, shift: people}}]
+  expect:
+  - {at: 30s, person: ann, via: push, firing: A}
+  - {at: 5m30s, person: bob, via: call, firing: A}
+  - {at: 30m30s, person: ann, via: call, firing: A}
+  - {at: 15h30m30s, person: ann, via: push, firing: A}
+  until: 17h
+";
+    let (code, out) = run(tests);
+    assert_eq!(code, 0, "{out}");
+}
+
+#[test]
 fn a_timer_starts_again_after_a_gap_or_with_other_steps() {
     for shift in ["gap", "unlike"] {
         let (code, out) = run(&format!(
@@ -136,7 +158,7 @@ fn a_failure_does_not_blame_a_later_round() {
     for (expected, cause) in [
         ("receiver: backup, at: 5m30s", "backup sends nothing itself, and pages bob-call"),
         ("receiver: bob-call, at: 4m", "its escalation step is due 1m30s later"),
-        ("receiver: bob-call, at: 7m", "sent at 2026-01-05T00:05:30"),
+        ("receiver: bob-call, at: 7m", "delivered at 2026-01-05T00:05:30"),
     ] {
         let (code, out) = run(&format!(
             "
