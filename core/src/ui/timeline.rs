@@ -81,7 +81,8 @@ pub(super) fn ended(at: Timestamp, author: &str, how: &str) -> Step {
 }
 
 pub(super) fn escalated(it: &ManualEscalation) -> Step {
-    let what = format!("Escalated by {}", short(&it.created_by, 60));
+    let to = it.receiver.as_ref().map(|name| format!(" to {}", short(name, 60)));
+    let what = format!("Escalated{} by {}", to.unwrap_or_default(), short(&it.created_by, 60));
     Step::new(it.at, "ring", what, quoted(&it.comment))
 }
 
