@@ -124,7 +124,8 @@ tests:
   - name: Paging another team
     events:
       - {at: 3h, post: {alertname: DiskFull}}
-      - {at: 3h5m, escalate: {matchers: 'alertname="DiskFull"', receiver: network-duty}}
+      - at: 3h5m
+        escalate: {matchers: 'alertname="DiskFull"', receiver: network-duty}
       - {at: 3h20m, resolve: DiskFull}
     expect:
       - {at: 3h0m30s, receiver: db-chat, firing: DiskFull}
