@@ -134,8 +134,9 @@ fn the_auditor_sets_the_author_and_records_a_refusal() {
             annotations: Default::default(),
         }));
         let actor = Arc::new(rules.identify(&Peer::default(), Some(user)));
-        let result =
-            auditor.begin(at(0).instant, &actor, &mut call, &state, &OnCallStore::default());
+        let (log, records) = (log(), OnCallStore::default());
+        let pages = log.pages(state.config());
+        let result = auditor.begin(at(0), &actor, &mut call, &state, &records, pages);
         let Request::PutSilence(draft) = call else { panic!("the call keeps its kind") };
         (
             result.map(|()| draft.created_by).map_err(|it| it.to_string()),
