@@ -624,7 +624,8 @@ impl Engine {
             return Err(RequestError::Unchecked);
         }
         let Some(actor) = actor else { return Ok(()) };
-        let checked = self.auditor.begin(now.instant, actor, request, &self.state, &self.records);
+        let pages = self.nflog.pages(self.state.config());
+        let checked = self.auditor.begin(now, actor, request, &self.state, &self.records, pages);
         checked.map_err(|reason| RequestError::Forbidden(reason.to_string()))
     }
 
@@ -1204,6 +1205,7 @@ impl Engine {
     ) -> Option<Task> {
         let before = self.records.len();
         let after = self.records.sweep(now.wall, after, self.scheduler.batch_size().items());
+        self.nflog.set_responders(self.records.responders());
         let removed = removed + before - self.records.len();
         if after.is_some() {
             return Some(Task::SweepRecords { after, removed });

@@ -40,7 +40,8 @@ pub(super) fn read(pairs: &Fields) -> Result<Request, String> {
     let acknowledgements = last("acknowledgements").split(' ').map(Into::into).collect();
     draft.submission = record_id(pairs).map(|id| AlertsSubmission { id, acknowledgements });
     if !last("escalate").is_empty() {
-        return Ok(Request::Escalate(Box::new(EscalationDraft(draft))));
+        let receiver = all("receiver").next_back().map(Into::into);
+        return Ok(Request::Escalate(Box::new(EscalationDraft { selection: draft, receiver })));
     }
     Ok(Request::Acknowledge(Box::new(draft)))
 }

@@ -46,7 +46,11 @@ pub(super) fn form(
             } }
         }
         (access::limits(cx, Permission::Override))
-        @if cx.may(Permission::Override) {
+        @if cx.may(Permission::Override) && !cx.may_override(&schedule.name) {
+            p #limits.error {
+                "Your permission " code { "override" } " does not cover this schedule."
+            }
+        } @else if cx.may(Permission::Override) {
             form.card #take method="post" action=(action) {
                 (no_default_button())
                 (seen_fields(cx, schedule, (start, end)))

@@ -66,7 +66,10 @@ escalations: [{receiver: hook, steps: [{after: 1m, receiver: lead}]}]",
     let mut rig = (OnCall::default(), state, OnCallStore::default());
     assert_eq!(evaluate(&mut rig, 2, id, true), [0]);
     assert_eq!(rig.0.deadline(at(0)).map(|it| it.at), Some(at(62).instant));
-    assert_eq!([61, 62].map(|now| rig.0.pop_due(&mut rig.1.lend(at(now)))), [None, Some(id)]);
+    assert_eq!(
+        [61, 62].map(|now| rig.0.pop_due(&mut rig.1.lend(at(now)), &rig.2)),
+        [None, Some(id)]
+    );
     assert_eq!(evaluate(&mut rig, 62, id, false), [1]);
     assert!(rig.0.deadline(at(0)).is_none());
 }
@@ -131,8 +134,9 @@ fn the_auditor_sets_the_author_and_records_a_refusal() {
             annotations: Default::default(),
         }));
         let actor = Arc::new(rules.identify(&Peer::default(), Some(user)));
-        let result =
-            auditor.begin(at(0).instant, &actor, &mut call, &state, &OnCallStore::default());
+        let (log, records) = (log(), OnCallStore::default());
+        let pages = log.pages(state.config());
+        let result = auditor.begin(at(0), &actor, &mut call, &state, &records, pages);
         let Request::PutSilence(draft) = call else { panic!("the call keeps its kind") };
         (
             result.map(|()| draft.created_by).map_err(|it| it.to_string()),
