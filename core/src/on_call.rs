@@ -1,6 +1,7 @@
 //! Acknowledgements, escalations, schedules, heartbeats and maintenance windows: their records, and
 //! the rules that the node and its readers share.
 
+pub(crate) mod absence;
 pub(crate) mod acknowledgement;
 mod acknowledgements;
 mod calendar;
@@ -11,6 +12,7 @@ pub(crate) mod job_result;
 mod maintenance;
 pub(crate) mod manual;
 pub(crate) mod message;
+pub(crate) mod overlap;
 mod overrides;
 mod reach;
 pub(crate) mod record;

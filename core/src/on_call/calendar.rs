@@ -56,7 +56,8 @@ impl<'a> Roster<'a> {
             line(&format!("DTSTAMP:{}", utc(now)));
             line(&format!("DTSTART:{start}"));
             line(&format!("DTEND:{end}"));
-            line(&format!("SUMMARY:{} on call for {}", escape(&person), escape(name)));
+            let reason = shift.away.map(|away| format!(" ({away} is away)")).unwrap_or_default();
+            line(&format!("SUMMARY:{}", escape(&format!("{person} on call for {name}{reason}"))));
             line("TRANSP:TRANSPARENT");
             line("END:VEVENT");
         }

@@ -109,6 +109,11 @@ impl Override {
         (self.starts_at..self.ends_at).contains(&at)
     }
 
+    /// Returns its rank among overlapping overrides, of which the greatest wins.
+    pub(crate) fn precedence(&self) -> (Timestamp, &str) {
+        (self.created_at, &self.id)
+    }
+
     /// Returns the override as ended now, unless it has ended already.
     pub(crate) fn ended(&self, now: Timestamp) -> Option<Self> {
         let starts_at = self.starts_at.min(now);

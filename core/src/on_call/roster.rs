@@ -35,38 +35,53 @@ pub struct Shift {
     pub ends_at: Timestamp,
     /// The ID of the override that it comes from.
     pub override_id: Option<Arc<str>>,
+    /// The person whose turn it is, if they are away.
+    pub away: Option<Arc<str>>,
 }
 
 /// The reason why somebody is on call.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Source<'a> {
     Override(&'a Override),
-    /// The index of a rotation, and the number of its turn.
-    Turn(usize, i64),
+    /// A turn, and how many of its people are passed over because they are away.
+    Turn(Turn, usize),
+    /// A turn whose people are all away.
+    Vacant(Turn),
     Gap,
 }
 
+/// A turn of one of a schedule's rotations.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Turn {
+    /// The index of the rotation.
+    rotation: usize,
+    number: i64,
+}
+
 impl<'a> Roster<'a> {
-    /// Returns the person on call: that of the newest override, or else of the last active
-    /// rotation. `None` stands for the fallback receiver.
+    /// Returns the person on call: that of the newest override, or else the first of the last
+    /// active rotation who is not away. `None` stands for the fallback receiver.
     pub fn on_call(&self, schedule: &'a OnCallSchedule, at: Timestamp) -> Option<&'a Arc<str>> {
         self.source(schedule, at).person(schedule)
     }
 
-    /// Returns the following person of the active rotation who is not on call. `None` stands for
-    /// the fallback receiver.
+    /// Returns the following person of the active rotation who is neither on call nor away. `None`
+    /// stands for the fallback receiver.
     pub fn next(&self, schedule: &'a OnCallSchedule, at: Timestamp) -> Option<&'a Arc<str>> {
-        let ((index, turn), on_call) = (self.turn(schedule, at)?, self.on_call(schedule, at));
-        let rotation = &schedule.rotations[index];
-        let mut following = (1..=rotation.people.len()).map(|it| rotation.person(turn + it as i64));
-        following.find(|it| Some(*it) != on_call)
+        let (turn, on_call) = (self.turn(schedule, at)?, self.on_call(schedule, at));
+        let count = schedule.rotations[turn.rotation].people.len();
+        let mut following = (1..=count).map(|places| turn.person(schedule, places));
+        following.find(|name| Some(*name) != on_call && schedule.absences.is_present(name, at))
     }
 
-    /// Returns the shifts that cover a range, in order. Only gaps are clipped to the range.
+    /// Returns the shifts that cover a range, in order. Only gaps without a rotation are clipped
+    /// to the range.
     pub fn shifts(&self, schedule: &'a OnCallSchedule, range: Range<Timestamp>) -> Vec<Shift> {
         let mut starts_at = match self.source(schedule, range.start) {
             Source::Override(it) => it.starts_at,
-            Source::Turn(index, turn) => schedule.rotations[index].handoff(turn),
+            Source::Turn(turn, _) | Source::Vacant(turn) => {
+                schedule.rotations[turn.rotation].handoff(turn.number)
+            }
             Source::Gap => range.start,
         };
         let mut shifts = Vec::new();
@@ -80,7 +95,8 @@ impl<'a> Roster<'a> {
                 let person = source.person(schedule).cloned();
                 let override_id =
                     if let Source::Override(it) = source { Some(it.id.clone()) } else { None };
-                shifts.push(Shift { person, starts_at, ends_at, override_id });
+                let away = source.away(schedule).cloned();
+                shifts.push(Shift { person, starts_at, ends_at, override_id, away });
             }
             starts_at = ends_at;
         }
@@ -114,7 +130,30 @@ impl<'a> Roster<'a> {
         }
     }
 
-    /// Returns warnings about ignored overrides, and about each schedule's first gap in 30 days.
+    /// Returns the errors about people who cannot take their turns in a rotation that has not ended
+    /// yet. Loading has no clock, and so accepts them in every rotation that ends.
+    pub fn unfilled_turns(&self, now: Timestamp) -> Vec<String> {
+        let mut errors = Vec::new();
+        for schedule in self.schedules.iter() {
+            for (index, rotation) in schedule.rotations.iter().enumerate() {
+                for name in &rotation.people {
+                    if let Err(error) = self.schedules.check_person(schedule, name)
+                        && let Some(end) = schedule.end_of_rotation(index).filter(|end| now < *end)
+                    {
+                        let (name, end) = (&schedule.name, seconds(end));
+                        errors.push(format!(
+                            "schedule {name:?} skips a person in rotations[{index}], which applies \
+                             until {end}: {error}"
+                        ));
+                    }
+                }
+            }
+        }
+        errors
+    }
+
+    /// Returns the [unfilled turns](Self::unfilled_turns), and warnings about ignored overrides and
+    /// each schedule's first gap in 30 days.
     pub fn warnings(&self, now: Timestamp) -> Vec<String> {
         let ignored = self.overrides.iter().filter(|it| now < it.ends_at).filter_map(|it| {
             let (id, schedule, defect) = (&it.id, &it.schedule, self.defect(it)?);
@@ -124,22 +163,22 @@ impl<'a> Roster<'a> {
             let start = successors(Some(now), |at| self.next_boundary(schedule, *at))
                 .take_while(|at| *at < now + GAP_HORIZON)
                 .find(|at| self.on_call(schedule, *at).is_none())?;
-            let mut time = String::new();
-            write_seconds(&mut time, Stamp::utc(start));
+            let (time, is_vacant) = (seconds(start), self.turn(schedule, start).is_some());
+            let cause = if is_vacant { " because everybody in its rotation is away" } else { "" };
             Some(format!(
-                "schedule {:?} has a gap from {time}, in which its fallback {:?} is notified; add \
-                 a rotation or an override",
+                "schedule {:?} has a gap from {time}, in which its fallback {:?} is \
+                 notified{cause}; add a rotation or an override",
                 schedule.name, schedule.fallback
             ))
         });
-        ignored.chain(gaps).collect()
+        self.unfilled_turns(now).into_iter().chain(ignored).chain(gaps).collect()
     }
 
     /// Returns the first time after `at` at which the person on call or the next one may change.
     pub fn next_boundary(&self, schedule: &OnCallSchedule, at: Timestamp) -> Option<Timestamp> {
         let edges = self.overrides.of(&schedule.name).flat_map(|it| [it.starts_at, it.ends_at]);
         let turns = schedule.rotations.iter().filter_map(|it| it.next_boundary(self.intervals, at));
-        edges.filter(|it| *it > at).chain(turns).min()
+        edges.filter(|it| *it > at).chain(turns).chain(schedule.absences.next_edge(at)).min()
     }
 
     /// Returns the first time after `at` at which a receiver may [select](Self::selected) others.
@@ -190,15 +229,28 @@ impl<'a> Roster<'a> {
     fn source(&self, schedule: &OnCallSchedule, at: Timestamp) -> Source<'a> {
         let active = self.overrides.of(&schedule.name).filter(|it| it.is_active(at));
         let valid = active.filter(|it| self.defect(it).is_none());
-        match valid.max_by_key(|it| (it.created_at, &it.id)) {
-            Some(newest) => Source::Override(newest),
-            None => self.turn(schedule, at).map_or(Source::Gap, |it| Source::Turn(it.0, it.1)),
+        if let Some(newest) = valid.max_by_key(|candidate| candidate.precedence()) {
+            return Source::Override(newest);
         }
+        let Some(turn) = self.turn(schedule, at) else { return Source::Gap };
+        // An earlier rotation does not step in: it may be that of a former team.
+        (0..schedule.rotations[turn.rotation].people.len())
+            .find(|places| schedule.absences.is_present(turn.person(schedule, *places), at))
+            .map_or(Source::Vacant(turn), |places| Source::Turn(turn, places))
     }
 
-    fn turn(&self, schedule: &OnCallSchedule, at: Timestamp) -> Option<(usize, i64)> {
+    fn turn(&self, schedule: &OnCallSchedule, at: Timestamp) -> Option<Turn> {
         let mut all = schedule.rotations.iter().enumerate().rev();
-        all.find_map(|(index, it)| Some((index, it.active_turn(self.intervals, at)?)))
+        all.find_map(|(index, rotation)| {
+            Some(Turn { rotation: index, number: rotation.active_turn(self.intervals, at)? })
+        })
+    }
+}
+
+impl Turn {
+    /// Returns the person who is some places after the one whose turn it is.
+    fn person(self, schedule: &OnCallSchedule, places: usize) -> &Arc<str> {
+        schedule.rotations[self.rotation].person(self.number + places as i64)
     }
 }
 
@@ -206,8 +258,22 @@ impl<'a> Source<'a> {
     fn person(self, schedule: &'a OnCallSchedule) -> Option<&'a Arc<str>> {
         match self {
             Self::Override(it) => Some(&it.person),
-            Self::Turn(index, turn) => Some(schedule.rotations[index].person(turn)),
-            Self::Gap => None,
+            Self::Turn(turn, places) => Some(turn.person(schedule, places)),
+            Self::Vacant(_) | Self::Gap => None,
         }
     }
+
+    /// Returns the person whose turn goes to somebody else.
+    fn away(self, schedule: &OnCallSchedule) -> Option<&Arc<str>> {
+        match self {
+            Self::Turn(turn, 1..) | Self::Vacant(turn) => Some(turn.person(schedule, 0)),
+            Self::Turn(_, 0) | Self::Override(_) | Self::Gap => None,
+        }
+    }
+}
+
+fn seconds(at: Timestamp) -> String {
+    let mut text = String::new();
+    write_seconds(&mut text, Stamp::utc(at));
+    text
 }

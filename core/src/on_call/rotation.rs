@@ -38,6 +38,13 @@ impl Rotation {
         &self.people[turn.rem_euclid(self.people.len() as i64) as usize]
     }
 
+    /// Returns whether it is active whenever an earlier rotation is, from its start on.
+    pub(super) fn replaces(&self, earlier: &Self) -> bool {
+        let has_its_intervals = !earlier.during.is_empty()
+            && earlier.during.iter().all(|name| self.during.contains(name));
+        self.until.is_none() && (self.during.is_empty() || has_its_intervals)
+    }
+
     /// Returns when a turn begins.
     pub(crate) fn handoff(&self, turn: i64) -> Timestamp {
         first_instant(&self.location, self.from + turn * self.every)

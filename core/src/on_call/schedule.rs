@@ -5,9 +5,10 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
+use core::ops::Range;
 
-use super::{OverrideError, reach::Channel, rotation::Rotation};
-use crate::interval::Location;
+use super::{OverrideError, absence::Absences, reach::Channel, rotation::Rotation};
+use crate::{interval::Location, time::Timestamp};
 
 /// Somebody who can be on call.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +18,10 @@ pub struct Person {
     pub name: Arc<str>,
     /// The receiver of each channel.
     pub via: BTreeMap<Arc<str>, Arc<str>>,
+    /// The time zone that defines their nights in reports.
+    pub location: Option<Location>,
+    /// When they are away, in seconds since 1970 on the clock of each schedule.
+    pub(crate) away: Vec<Range<i64>>,
 }
 
 /// The rotations of a team. A [`Roster`](super::Roster) says who is on call.
@@ -34,6 +39,7 @@ pub struct OnCallSchedule {
     pub(crate) rotations: Vec<Rotation>,
     /// The channels that a person needs to be on call.
     pub(crate) channels: BTreeSet<Arc<str>>,
+    pub(crate) absences: Absences,
 }
 
 /// The `on_call` key of a receiver.
@@ -63,6 +69,14 @@ impl OnCallSchedule {
     /// Returns the names of the people in its rotations.
     pub fn members(&self) -> BTreeSet<&Arc<str>> {
         self.rotations.iter().flat_map(|it| &it.people).collect()
+    }
+
+    /// Returns when a rotation has ended for good: by its `until`, or because a later one replaces
+    /// it.
+    pub(crate) fn end_of_rotation(&self, index: usize) -> Option<Timestamp> {
+        let (own, later) = (&self.rotations[index], &self.rotations[index + 1..]);
+        let successors = later.iter().filter(|other| other.replaces(own));
+        successors.map(|successor| successor.handoff(0)).chain(own.until).min()
     }
 }
 

@@ -1,6 +1,7 @@
 //! The On-call page: who is on call, the shifts of four weeks, and the overrides.
 
 mod form;
+mod remarks;
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
@@ -82,6 +83,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
             @if let Some(done) = choice.outcome {
                 p.card #outcome role="status" { b { "You " (done) " an override." } }
             }
+            @if choice.outcome == Some("created") { (remarks::newly_covered(cx, name)) }
             @for warning in cx.view.roster().warnings(cx.now) {
                 p.warning { "Warning: " (warning) "." }
             }
@@ -160,6 +162,7 @@ fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
                     a href=(schedule_link(cx.about, Some(name))) { "All " (shifts.len()) " shifts" }
                 }
             }
+            (remarks::absences(cx, schedule))
         }
     }
 }
@@ -209,6 +212,7 @@ fn row(cx: Context<'_>, schedule: &OnCallSchedule, shift: &Shift) -> Markup {
         div {
             b { (who(schedule, shift.person.as_ref())) }
             @if shift.override_id.is_some() { span.tag.by { "override" } }
+            @if let Some(away) = &shift.away { span.tag { bdi { (away) } " is away" } }
             small { (period(cx, shift.starts_at, shift.ends_at)) }
         }
         @if cx.may(Permission::Override) {
@@ -222,6 +226,7 @@ fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
     let mut all = Vec::from_iter(cx.view.overrides().iter());
     all.retain(|it| cx.now < it.ends_at && schedule.is_none_or(|name| *it.schedule == *name));
     all.sort_by_key(|it| it.starts_at);
+    let overlaps = cx.view.roster().overlaps(cx.now);
     html! { @if !all.is_empty() {
         form.card.flat #overrides method="post" action=(schedule_link(cx.about, schedule)) {
             h2.head { "Overrides" }
@@ -231,6 +236,7 @@ fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
                     small {
                         (period(cx, it.starts_at, it.ends_at)) ", by " bdi { (it.created_by) }
                     }
+                    (remarks::overlap(overlaps.get(&*it.id)))
                 }
                 @if cx.may(Permission::Override) {
                     button type="submit" name="expire" value=(it.id) { "End override" }

@@ -161,8 +161,13 @@ impl Check<'_> {
         let bypasses = config.access_rules().map(|it| it.warnings(is_gossip_open));
         bypasses.into_iter().flatten().for_each(|warning| session.warn(warning));
         config.warnings.iter().for_each(|it| session.warn(config.warning_text(file, it)));
-        let gaps = config.roster(&Default::default()).warnings(crate::session::now());
-        gaps.into_iter().for_each(|warning| session.warn(warning));
+        let (no_overrides, now) = (Default::default(), crate::session::now());
+        let unfilled = config.roster(&no_overrides).unfilled_turns(now);
+        if !unfilled.is_empty() {
+            self.fail(&format!("{ONLY_WARNS}:\n{}", unfilled.join("\n")));
+        }
+        let gaps = config.roster(&no_overrides).warnings(now).into_iter();
+        gaps.filter(|gap| !unfilled.contains(gap)).for_each(|warning| session.warn(warning));
         // A server starts without the secrets, and the host of a check rarely has them.
         config.warnings.clear();
         validate::secret_files(&mut config);

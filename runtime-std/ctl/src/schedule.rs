@@ -1,5 +1,7 @@
 //! The commands `schedule show`, `override`, `overrides` and `end`.
 
+use std::collections::{BTreeMap, btree_map::Entry};
+
 use campana_core::{
     on_call::{OverrideError, Overrides, parse_shift_time},
     time::{Stamp, Timestamp, rfc3339::utc_millis, zone::LocalZone},
@@ -18,7 +20,7 @@ use crate::{
     tabs::{align, row},
 };
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Schedule {
     name: String,
@@ -26,17 +28,19 @@ struct Schedule {
     fallback: String,
     on_call: Option<String>,
     next: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unknown: Option<String>,
     receivers: Vec<Selection>,
     shifts: Vec<Shift>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct Selection {
     name: String,
     selects: String,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Shift {
     person: Option<String>,
@@ -44,6 +48,11 @@ struct Shift {
     ends_at: ApiTime,
     #[serde(rename = "overrideID")]
     override_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    away: Option<String>,
+    /// Why history does not say who was on call.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unknown: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -57,6 +66,12 @@ struct Override {
     created_by: String,
     created_at: ApiTime,
     state: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warning: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    covers: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    covered_by: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -77,10 +92,15 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
         None => fetch(&Client::new(session)?, at),
     };
     let mut all = select(load(None)?, session.values())?;
+    // A time in the past makes the server read history, so each is requested once.
+    let mut by_time = BTreeMap::new();
     for schedule in &mut all {
-        if let Some(at) = time(session, "at", schedule)? {
-            *schedule = select(load(Some(at))?, std::slice::from_ref(&schedule.name))?.remove(0);
-        }
+        let Some(at) = time(session, "at", schedule)? else { continue };
+        let listed = match by_time.entry(at) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(missing) => missing.insert(load(Some(at))?),
+        };
+        *schedule = select(listed.clone(), std::slice::from_ref(&schedule.name))?.remove(0);
     }
     if session.output_format() == OutputFormat::Json {
         return print(&to_json(&all));
@@ -115,7 +135,26 @@ pub(crate) fn add_override(session: &Session) -> Result<(), Failure> {
         "duration": duration,
     });
     let posted: Posted = client.post("/overrides", &body.to_string())?.json("POST /overrides")?;
-    print(&format!("{}\n", posted.id))
+    print(&format!("{}\n", posted.id))?;
+    // The override exists, so a failure from here on must not make a script create it again.
+    match client.get("/overrides").and_then(|list| list.json::<Vec<Override>>("GET /overrides")) {
+        Ok(all) => warn_of_covered(session, &all, &posted.id, &schedule.location),
+        Err(error) => session.warn(format_args!("it may cover other overrides: {error}")),
+    }
+    Ok(())
+}
+
+/// Warns of each override that the one with this ID covers.
+fn warn_of_covered(session: &Session, all: &[Override], id: &str, zone: &str) {
+    let covers = all.iter().find(|own| own.id == id).map_or(&[][..], |own| &own.covers);
+    for other in all.iter().filter(|other| covers.contains(&other.id)) {
+        let extent = if other.state == "covered" { "covers" } else { "partly covers" };
+        let [start, end] = [other.starts_at, other.ends_at].map(|at| local(at, zone));
+        session.warn(format_args!(
+            "this {extent} the override of {} from {start} until {end} ({})",
+            other.person, other.id
+        ));
+    }
 }
 
 /// Lists overrides.
@@ -136,7 +175,11 @@ pub(crate) fn overrides(session: &Session) -> Result<(), Failure> {
         let schedule = schedules.iter().find(|schedule| schedule.name == it.schedule);
         let zone = schedule.map_or("UTC", |it| &it.location);
         let [start, end] = [it.starts_at, it.ends_at].map(|at| local(at, zone));
-        text += &row(&[&it.id, &it.schedule, &it.person, &start, &end, &it.created_by, &it.state]);
+        let state = match it.warning {
+            Some(warning) => format!("{} ({warning})", it.state),
+            None => it.state,
+        };
+        text += &row(&[&it.id, &it.schedule, &it.person, &start, &end, &it.created_by, &state]);
     }
     print(&align(&text))
 }
@@ -194,16 +237,21 @@ fn time(session: &Session, flag: &str, schedule: &Schedule) -> Result<Option<Tim
 }
 
 fn describe(schedule: &Schedule) -> String {
-    let Schedule { name, location, fallback, on_call, next, shifts, .. } = schedule;
-    let who = |it: &Option<String>| it.clone().unwrap_or_else(|| format!("{fallback} (fallback)"));
+    let Schedule { name, location, fallback, on_call, next, unknown, shifts, .. } = schedule;
+    let who = |person: &Option<String>, unknown: &Option<String>| match (person, unknown) {
+        (_, Some(cause)) => format!("unknown ({cause})"),
+        (Some(person), None) => person.clone(),
+        (None, None) => format!("{fallback} (fallback)"),
+    };
     let mut text = row(&[&format!("Schedule {name} ({location})")])
-        + &row(&[&format!("On call: {}", who(on_call))])
-        + &row(&[&format!("Next: {}", who(next))])
+        + &row(&[&format!("On call: {}", who(on_call, unknown))])
+        + &row(&[&format!("Next: {}", who(next, unknown))])
         + "\nStarts At\tEnds At\tPerson\n";
     for shift in shifts {
         let [start, end] = [shift.starts_at, shift.ends_at].map(|at| local(at, location));
         let source = shift.override_id.as_ref().map(|id| format!(" (override {id})"));
-        let person = who(&shift.person) + &source.unwrap_or_default();
+        let source = source.or(shift.away.as_ref().map(|name| format!(" ({name} is away)")));
+        let person = who(&shift.person, &shift.unknown) + &source.unwrap_or_default();
         text += &row(&[&start, &end, &person]);
     }
     align(&text)

@@ -1,5 +1,6 @@
 //! `people` and `schedules`: who can be on call, and when.
 
+mod absence;
 mod resolve;
 mod rotation;
 #[cfg(test)]
@@ -18,7 +19,7 @@ pub(super) use self::resolve::misplaced_limits;
 use super::{maintenance::IntervalNames, name, text::location};
 use crate::{
     interval::{Location, parse_location},
-    on_call::{OnCallSchedule, Person, Schedules},
+    on_call::{OnCallSchedule, Person, Schedules, absence::Absences},
     schema::keys,
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
@@ -38,7 +39,7 @@ pub(super) struct Sections {
     pub(super) receivers: Vec<(String, SourceLocation)>,
     /// The time intervals in the rotations of each schedule.
     intervals: BTreeMap<Arc<str>, IntervalNames>,
-    /// The people in the rotations of each schedule.
+    /// The people in the rotations of each schedule, in the order of the file.
     members: BTreeMap<Arc<str>, Vec<(String, SourceLocation)>>,
     /// The locations of the rotations of each schedule.
     rotations: BTreeMap<Arc<str>, Vec<SourceLocation>>,
@@ -53,6 +54,10 @@ keys! {
         "name": "string" => required(),
         /// The person's channels: a name of your choice, such as `push`, and its receiver.
         "via": {"string"} => required(),
+        /// Periods in which the following person of each rotation takes their turns.
+        "away": [absence::AbsenceKeys],
+        /// IANA time zone that defines the person's nights in reports. Cannot be `Local`.
+        "location": "string" => or_derived("that of the report"),
     }
 }
 
@@ -75,15 +80,19 @@ keys! {
 impl Sections {
     pub(super) fn read_person(&mut self, at: &Cursor<'_>) -> Result<(), Abort> {
         let (mut name, mut via) = (Arc::<str>::default(), BTreeMap::new());
-        let before = at.complaints();
+        let (mut away, mut location, before) = (Vec::new(), None, at.complaints());
         at.fields(PersonKeys::NAMES, |key, at| {
-            if key == "name" {
-                name = at.text().unwrap_or_default().into();
-            } else {
-                at.entries(|channel, at| {
-                    via.insert(Arc::from(channel), self.read_receiver(&at));
-                    Ok(())
-                })?;
+            match key {
+                "name" => name = at.text().unwrap_or_default().into(),
+                "away" => away = absence::read(&at)?,
+                "location" => location = Some(read_zone(&at)?),
+                "via" => {
+                    at.entries(|channel, at| {
+                        via.insert(Arc::from(channel), self.read_receiver(&at));
+                        Ok(())
+                    })?;
+                }
+                _ => {}
             }
             Ok(())
         })?;
@@ -104,7 +113,8 @@ impl Sections {
             let owner = self.settings.owners.entry(receiver.clone());
             owner.or_insert_with(|| Some(name.clone())).take_if(|it| *it != name);
         }
-        match self.settings.people.insert(name.clone(), Person { name: name.clone(), via }) {
+        let person = Person { name: name.clone(), via, location, away };
+        match self.settings.people.insert(name.clone(), person) {
             Some(_) => Err(at.fail(format!("person {name:?} is not unique; rename one of them"))),
             None => Ok(()),
         }
@@ -166,6 +176,7 @@ impl Sections {
             fallback,
             handoff_via,
             channels: BTreeSet::new(),
+            absences: Absences::default(),
         };
         self.settings.schedules.insert(name, schedule);
         Ok(())

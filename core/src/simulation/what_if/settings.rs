@@ -76,7 +76,7 @@ fn is_evaluated(keys: &[&str]) -> bool {
         ),
         ["time_intervals" | "mute_time_intervals", rest @ ..] => ("time_intervals", rest),
         ["escalations", rest @ ..] => ("receiver matchers steps repeat per", rest),
-        ["people", rest @ ..] => ("via", rest),
+        ["people", rest @ ..] => ("via away", rest),
         ["schedules", rest @ ..] => ("location fallback rotations", rest),
         ["maintenance_windows", rest @ ..] => ("matchers during until", rest),
         ["heartbeats", "timeout" | "schedule" | "location" | "grace" | "labels", ..]

@@ -15,7 +15,7 @@ use crate::{
         raw::{self, receiver::Receiver, receiver_options::OptionsByName},
     },
     notify::notice,
-    on_call::{OnCallSchedule, OverrideError, Schedules},
+    on_call::{OnCallSchedule, OverrideError, Schedules, absence::Absences},
     schema::Warning,
     yaml::{Problem, decode::SourceLocation},
 };
@@ -42,10 +42,22 @@ impl Sections {
             problems.extend(use_channel(&mut all, name, &via, at).err());
         }
         for schedule in all.iter() {
-            for (name, at) in &self.members[&schedule.name] {
-                let error = all.check_person(schedule, name).err();
-                problems.extend(error.map(|it| at.problem("", it.to_string())));
+            let mut members = self.members[&schedule.name].iter();
+            for (index, rotation) in schedule.rotations.iter().enumerate() {
+                for (name, at) in members.by_ref().take(rotation.people.len()) {
+                    // A rotation that ends may name people who have left. `Roster::unfilled_turns`
+                    // reports them until it has ended.
+                    if let Err(error) = all.check_person(schedule, name)
+                        && schedule.end_of_rotation(index).is_none()
+                    {
+                        problems.push(at.problem("", error.to_string()));
+                    }
+                }
             }
+        }
+        let absences = Vec::from_iter(all.iter().map(|schedule| Absences::of(schedule, &all)));
+        for (schedule, absences) in all.schedules.values_mut().zip(absences) {
+            schedule.absences = absences;
         }
         self.intervals.values().for_each(|names| check_intervals(names, main, problems));
         if all.is_empty() {

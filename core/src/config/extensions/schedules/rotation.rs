@@ -109,7 +109,7 @@ fn read_every(at: &Cursor<'_>) -> Result<i64, Abort> {
 }
 
 /// Reads a date with an optional time of day, as seconds since 1970 on the same clock.
-fn read_local_time(at: &Cursor<'_>) -> Result<i64, Abort> {
+pub(super) fn read_local_time(at: &Cursor<'_>) -> Result<i64, Abort> {
     let text = at.text().unwrap_or_default();
     parse_local(text).ok_or_else(|| {
         at.fail(format!(

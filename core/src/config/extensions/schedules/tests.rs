@@ -110,6 +110,85 @@ fn the_last_active_rotation_wins() {
 }
 
 #[test]
+fn the_following_person_takes_the_turns_of_one_who_is_away() {
+    let away =
+        |name: &str| format!("name: {name}, away: [{{from: 2027-01-06, until: 2027-01-13T12:00}}]");
+    let (none, [ann, bob, cem]) = (Overrides::default(), ["ann", "bob", "cem"].map(away));
+    let edits = [("name: bob", &*bob), ("name: cem", &*cem), ("name: ann", &*ann)];
+    let [one, two, all] = [1, 2, 3].map(|count| edited(&edits[..count]).unwrap());
+    for (config, at, names) in [
+        (&one, "01-05T23:59", "ann bob"),
+        (&one, "01-06T00:00", "ann cem"),
+        (&one, "01-11T09:00", "cem ann"),
+        (&one, "01-13T12:00", "bob cem"),
+        (&one, "01-18T09:00", "cem ann"),
+        (&two, "01-11T09:00", "ann -"),
+        (&all, "01-11T09:00", "- -"),
+    ] {
+        assert_eq!(people(config, &none, winter(at)), names, "{at}");
+    }
+
+    let (now, db) = (winter("01-11T10:00"), one.extensions.schedules.get("db").unwrap());
+    let shifts = one.roster(&none).shifts(db, now..winter("01-14T00:00"));
+    let shifts = shifts.iter().map(|shift| (shift.ends_at, shift.away.as_deref()));
+    let expected = [(winter("01-13T12:00"), Some("bob")), (winter("01-18T09:00"), None)];
+    assert_eq!(Vec::from_iter(shifts), expected);
+    let calendar = one.roster(&none).calendar(db, None, now);
+    assert!(calendar.contains("SUMMARY:cem on call for db (bob is away)"), "{calendar}");
+    assert_eq!(
+        edited(&[]).unwrap().roster(&none).describe_changes(one.roster(&none), now),
+        ["schedule \"db\": \"cem\" replaces \"bob\" from 2027-01-11T09:00:00Z until \
+          2027-01-13T11:00:00Z"]
+    );
+    let warning = &all.roster(&none).warnings(winter("01-04T09:00"))[0];
+    assert!(warning.contains("from 2027-01-05T23:00:00Z") && warning.contains("is away"));
+
+    let mut draft = OverrideDraft::new("db".into(), "bob".into(), "bob".into());
+    draft.ends_at = Some(winter("01-12T00:00"));
+    let mut overrides = Overrides::default();
+    overrides
+        .insert(draft.accept(now, &all.extensions.schedules, &none, "id".into()).unwrap().into());
+    assert_eq!(people(&all, &overrides, now), "bob -");
+}
+
+#[test]
+fn a_rotation_that_has_ended_may_name_a_person_who_has_left() {
+    let (config, none) = (edited(&[("bob, cem]", "eve, cem]")]).unwrap(), Overrides::default());
+    assert_eq!(config.roster(&none).warnings(winter("02-08T09:00")), [""; 0]);
+    let errors = config.roster(&none).unfilled_turns(winter("02-08T08:59"));
+    assert!(errors[0].contains("rotations[0]") && errors[0].contains("\"eve\""), "{errors:?}");
+    assert_eq!(people(&config, &none, winter("01-11T09:00")), "cem ann");
+    // These successors leave some time to the first rotation.
+    for successor in ["7d, until: 2027-03-01", "7d, during: [work]"] {
+        assert!(edited(&[("bob, cem]", "eve, cem]"), ("7d", successor)]).is_err(), "{successor}");
+    }
+}
+
+#[test]
+fn overrides_know_which_others_cover_them() {
+    let (config, mut all, now) =
+        (edited(&[]).unwrap(), Overrides::default(), winter("01-05T12:00"));
+    let mut add = |person: &str, start: &str, end: &str| {
+        let mut draft = OverrideDraft::new("db".into(), person.into(), person.into());
+        (draft.starts_at, draft.ends_at) = (Some(winter(start)), Some(winter(end)));
+        let new = draft.accept(now, &config.extensions.schedules, &all, person.into());
+        all.insert(new.unwrap().into());
+        let overlaps = config.roster(&all).overlaps(now);
+        [person, "ann"].map(|id| overlaps[id].describe().unwrap_or_default())
+    };
+    assert_eq!(add("ann", "01-10T00:00", "01-12T00:00"), ["", ""]);
+    assert_eq!(add("bob", "01-12T00:00", "01-13T00:00"), ["", ""]);
+    assert_eq!(
+        add("cem", "01-11T00:00", "01-14T00:00"),
+        ["covers the overrides of ann, bob", "partly covered by the override of cem"]
+    );
+    assert_eq!(
+        add("dee", "01-09T00:00", "01-11T00:00"),
+        ["covers the override of ann", "covered by the overrides of dee, cem"]
+    );
+}
+
+#[test]
 fn rotations_and_people_without_a_shift_are_reported() {
     let rotation = |from: &str, rest: &str| format!("{{from: 2027-{from}T09:00, {rest}}}");
     let [old, new] = ["01-04", "03-01"].map(|it| rotation(it, "every: 1w, people: [ann, bob]"));
@@ -197,7 +276,11 @@ fn future_gaps_and_intervals_without_a_zone_cause_warnings() {
 #[test]
 fn bad_input_is_refused_with_file_line_and_fix() {
     for (old, new, line, fix) in [
-        ("bob, cem]", "eve]", 5, "unknown person \"eve\"; define"),
+        ("ann, bob]", "eve]", 6, "unknown person \"eve\"; define"),
+        ("name: dee", "name: dee, away: [{from: 2027-01-04}]", 2, "needs from and until"),
+        ("name: dee", "name: dee, away: [{from: 2027-01-04, until: 2027-01-04}]", 2, "is back"),
+        ("name: dee", "name: dee, away: [{from: monday, until: friday}]", 2, "valid local time"),
+        ("name: dee", "name: dee, location: Berlin", 2, "write an IANA name"),
         ("dee, via: {push", "dee, via: {sms", 6, "has no channel \"push\""),
         ("via: push", "via: fax", 7, "unknown channel \"fax\"; add"),
         ("schedule: db", "schedule: x", 7, "unknown schedule \"x\"; define"),
