@@ -42,7 +42,8 @@ const REMOVALS: [Removal; 16] = [
     |it, index| remove_nested(it, index, |it| &mut it.faults),
 ];
 
-const SIMPLIFICATIONS: [fn(&mut Schedule); 12] = [
+const SIMPLIFICATIONS: [fn(&mut Schedule); 13] = [
+    |schedule| schedule.rota.iter_mut().for_each(|rota| rota.absences.clear()),
     |it| it.rota.iter_mut().for_each(|it| it.substitute = None),
     |it| it.rota.iter_mut().for_each(|it| (it.repeat, it.is_per_group) = (None, false)),
     |it| it.settings.limit = None,

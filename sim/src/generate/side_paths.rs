@@ -58,6 +58,10 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64, hours: f64
     if rng.happens(hours * may_fail(FaultKind::Receivers)) {
         Drawing { schedule: &mut schedule, rng, active }.outage_of_hours();
     }
+    let mut rng = SimRng::new(schedule.seed, 4820);
+    if rng.happens(0.4) {
+        Drawing { schedule: &mut schedule, rng, active }.absences();
+    }
     schedule
 }
 
@@ -102,6 +106,7 @@ impl Drawing<'_> {
             repeat: *self.rng.pick(&[None, None, Some(100.0), Some(240.0)]),
             is_per_group: self.rng.happens(0.3),
             substitute: self.rng.happens(0.5).then_some(substitute),
+            absences: Vec::new(),
         });
         let settings = &mut self.schedule.settings;
         settings.fallback_after = settings.fallback_after.max(20.0);
@@ -126,6 +131,15 @@ impl Drawing<'_> {
             let span = self.period(&[60.0, 200.0]).widened(-100.0, 100.0);
             let selector = Selector::Group(group);
             self.schedule.acknowledgements.push(Acknowledgement { member, selector, span });
+        }
+    }
+
+    /// Lets some people be away, at times all of them.
+    fn absences(&mut self) {
+        for _ in 0..=self.below(4) {
+            let (person, span) = (self.below(3), self.period(&[20.0, 100.0, 900.0, 3600.0]));
+            let span = Span::new(span.from.floor(), span.until.floor());
+            self.schedule.rota.iter_mut().for_each(|rota| rota.absences.push((person, span)));
         }
     }
 

@@ -19,6 +19,9 @@ pub struct Rota {
     pub is_per_group: bool,
     /// An override: the member that gets the request at its start, the person, and its period.
     pub substitute: Option<(usize, usize, Span)>,
+    /// The people who are away, each with a period of whole seconds.
+    #[serde(default)]
+    pub absences: Vec<(usize, Span)>,
 }
 
 impl Rota {
@@ -46,18 +49,26 @@ impl Rota {
         let rotation = self.rotations.iter().rposition(|from| *from <= at);
         let turn = rotation.map(|it| it + ((at - self.rotations[it]) / 3600.0) as usize);
         let substitute = self.substitute.filter(|_| is_overridden);
-        let first = substitute.map(|it| it.1).or(turn.map(|it| it % 3));
-        let next =
-            turn.and_then(|turn| (1..3).map(|it| (turn + it) % 3).find(|it| Some(*it) != first));
+        let is_present = |person: &usize| {
+            !self.absences.iter().any(|(absent, span)| absent == person && span.contains(at))
+        };
+        let present_from = |place: usize| {
+            let order = turn.into_iter().flat_map(move |turn| turn + place..turn + place + 3);
+            order.map(|turn| turn % 3).filter(is_present)
+        };
+        let first = substitute.map(|(_, person, _)| person).or(present_from(0).next());
+        let next = present_from(1).find(|person| Some(*person) != first);
         [first, next].map(|it| it.unwrap_or(Self::EVERYONE))
     }
 
-    /// Divides all time into periods without a handoff of a rotation before `end`.
+    /// Divides all time into periods in which nobody leaves or returns, and without a handoff of a
+    /// rotation before `end`.
     pub fn turns(&self, end: f64) -> Vec<Span> {
         let hours = |from: f64| {
             (0..).map(move |it| from + 3600.0 * f64::from(it)).take_while(|at| *at < end)
         };
         let mut edges: Vec<f64> = self.rotations.iter().copied().flat_map(hours).collect();
+        edges.extend(self.absences.iter().flat_map(|(_, span)| [span.from, span.until]));
         edges.extend([f64::NEG_INFINITY, f64::INFINITY]);
         edges.sort_by(f64::total_cmp);
         edges.windows(2).map(|it| Span::new(it[0], it[1])).collect()
@@ -97,16 +108,27 @@ impl Rota {
             text += &schedule.on_failure(Role::LevelFallback(level));
         }
         text += "people:\n";
-        for it in 0..Self::EVERYONE {
-            text += &format!("- {{name: p{it}, via: {{page: person{it}}}}}\n");
+        for person in 0..Self::EVERYONE {
+            let absences = self.absences.iter().filter(|(absent, _)| *absent == person);
+            let away = Vec::from_iter(absences.map(|(_, span)| {
+                format!("{{from: {}, until: {}}}", local_time(span.from), local_time(span.until))
+            }));
+            let away = away.join(", ");
+            text +=
+                &format!("- {{name: p{person}, via: {{page: person{person}}}, away: [{away}]}}\n");
         }
         text += "schedules:\n- name: db\n  location: UTC\n  fallback: person3\n  rotations:\n";
         for (index, from) in self.rotations.iter().enumerate() {
-            let at = (BEGINS_AT + from) as u64;
-            let from = format!("2026-01-05T{:02}:{:02}:{:02}", at / 3600, at / 60 % 60, at % 60);
+            let from = local_time(*from);
             let people = [0, 1, 2].map(|it| format!("p{}", (index + it) % 3));
             text += &format!("  - {{from: {from}, every: 1h, people: {people:?}}}\n");
         }
         text
     }
+}
+
+/// Formats a time of the run's first day for the extensions file.
+fn local_time(at: f64) -> String {
+    let at = (BEGINS_AT + at) as u64;
+    format!("2026-01-05T{:02}:{:02}:{:02}", at / 3600, at / 60 % 60, at % 60)
 }

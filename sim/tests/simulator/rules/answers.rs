@@ -297,6 +297,7 @@ fn a_reaction_to_an_edited_message_acknowledges_the_alerts_that_it_shows_now() {
         repeat: None,
         is_per_group: false,
         substitute: None,
+        absences: Vec::new(),
     });
     let person = |number| Webhook { role: Role::Person(number), ..Webhook::default() };
     schedule.webhooks =

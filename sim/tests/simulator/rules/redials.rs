@@ -85,6 +85,7 @@ fn an_acknowledgement_a_mute_or_a_handoff_ends_the_redial() {
                 repeat: None,
                 is_per_group: false,
                 substitute: None,
+                absences: Vec::new(),
             });
             it.webhooks[0].role = Role::Person(0);
             it.webhooks.insert(0, Webhook::default());
