@@ -245,7 +245,7 @@ table! {
     @history_retention: time::Duration = flag(
         "history.retention",
         Duration,
-        "14d",
+        "45d",
         set!(history_retention, Value::non_negative_duration),
         Unrecorded,
         "How long to retain alert and notification history. 0: no history.",
