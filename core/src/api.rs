@@ -233,6 +233,8 @@ impl Site {
             && !self.storage.is_empty()
             && self.target(head).is_ok_and(|target| match target.endpoint {
                 Endpoint::Page => page::find(self, head).is_some_and(wants_history),
+                // Its only parameter is a time, which may be in the past.
+                Endpoint::V2(Operation::Schedules) => head.raw_query().is_some(),
                 endpoint => matches!(endpoint, Endpoint::V2(Operation::History(_))),
             })
     }

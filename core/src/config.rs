@@ -25,6 +25,7 @@ pub(crate) mod outline;
 pub mod parts;
 pub mod raw;
 mod reader_view;
+pub(crate) mod recorded;
 mod replies;
 pub(crate) mod resolve;
 mod rollback;

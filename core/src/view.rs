@@ -12,6 +12,8 @@ mod gossip;
 mod list;
 pub mod noise;
 mod on_call;
+mod past_rosters;
+mod past_shifts;
 mod route_labels;
 mod summaries;
 

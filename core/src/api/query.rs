@@ -37,6 +37,9 @@ impl Query {
     ) -> Option<(&'a str, Timestamp)> {
         match &self.kind {
             QueryKind::History(query) => Some((&site.storage, query.since(now))),
+            QueryKind::Schedules(query) if !site.storage.is_empty() => {
+                Some((&site.storage, query.since(now)?))
+            }
             QueryKind::Page(page, offset, _) if !site.storage.is_empty() => {
                 Some((&site.storage, page.wants_history(now, *offset)?))
             }

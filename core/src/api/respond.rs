@@ -73,7 +73,7 @@ impl Query {
             }
             QueryKind::History(query) => query.respond(&self.history_files(view, now), view, now),
             QueryKind::Health => Response::json(200, health::health(view, now)),
-            QueryKind::Schedules(query) => query.respond(view, now),
+            QueryKind::Schedules(query) => query.respond(&self.history_files(view, now), view, now),
             QueryKind::Heartbeats => heartbeats::list(view),
             QueryKind::MaintenanceWindows => maintenance::list(view, now),
             QueryKind::Receivers(matchers) => Response::json(200, receivers(view, matchers)),

@@ -8,7 +8,11 @@ use alloc::{
 
 use super::{Response, params::Params};
 use crate::{
-    on_call::{OverrideError, parse_shift_time},
+    history::{HISTORY_WAIT, HistoryFilter, StoredHistory},
+    on_call::{
+        OverrideError, parse_shift_time,
+        timeline::{Listing, TIMELINE},
+    },
     time::{Timestamp, rfc3339::utc_millis},
     view::View,
     wire::json::Json,
@@ -41,14 +45,33 @@ impl ScheduleQuery {
         params.all("at").last().map(read).transpose().map(Self::Timelines)
     }
 
-    pub(super) fn respond(&self, view: &View, now: Timestamp) -> Response {
+    /// Returns the earliest time for which history files are needed, if any are.
+    pub(super) fn since(&self, now: Timestamp) -> Option<Timestamp> {
+        if let Self::Timelines(at) = self { at.filter(|at| *at < now) } else { None }
+    }
+
+    pub(super) fn respond(&self, stored: &StoredHistory, view: &View, now: Timestamp) -> Response {
+        // History lacks the last moments.
+        let present = now - HISTORY_WAIT;
         match self {
+            Self::Timelines(Some(at)) if *at < present => past(stored, view, *at, present),
             Self::Timelines(at) => Response::json(200, view.roster().json(at.unwrap_or(now))),
             Self::Calendar { schedule, person } => calendar(view, now, schedule, person.as_deref())
                 .unwrap_or_else(|error| Response::message(404, &error.to_string())),
             Self::Overrides { with_expired } => overrides(view, now, *with_expired),
         }
     }
+}
+
+fn past(stored: &StoredHistory, view: &View, at: Timestamp, present: Timestamp) -> Response {
+    let without_alerts = HistoryFilter {
+        since: at,
+        until: Some(at + TIMELINE),
+        fingerprint: Some(0),
+        ..HistoryFilter::default()
+    };
+    let listings = view.past_listings(&stored.read(&without_alerts), at, present);
+    Response::json(200, Listing::json(listings))
 }
 
 fn calendar(
@@ -72,11 +95,13 @@ fn overrides(view: &View, now: Timestamp, with_expired: bool) -> Response {
     let all = view.overrides().iter().filter(|it| with_expired || now < it.ends_at);
     let (mut all, mut json) = (Vec::from_iter(all), Json::default());
     all.sort_by_key(|it| (it.starts_at, it.created_at));
+    let overlaps = view.roster().overlaps(now);
     json.list(all, |json, it| {
-        let defect = view.roster().defect(it);
+        let (defect, overlap) = (view.roster().defect(it), overlaps.get(&*it.id));
         let state = match defect {
             _ if it.ends_at <= now => "expired",
             Some(_) => "ignored",
+            None if overlap.is_some_and(|overlap| overlap.is_covered) => "covered",
             None if it.is_active(now) => "active",
             None => "pending",
         };
@@ -90,6 +115,13 @@ fn overrides(view: &View, now: Timestamp, with_expired: bool) -> Response {
             json.text("createdAt", &utc_millis(it.created_at));
             json.text("state", state);
             defect.inspect(|it| json.text("warning", &it.to_string()));
+            if let Some(overlap) = overlap
+                && let Some(warning) = overlap.describe()
+            {
+                json.text("warning", &warning);
+                json.texts("covers", overlap.covers.iter().map(|other| &*other.id));
+                json.texts("coveredBy", overlap.covered_by.iter().map(|other| &*other.id));
+            }
         });
     });
     Response::json(200, json.text)

@@ -90,6 +90,9 @@ pub(crate) enum Detail {
     Muted(MuteCause, Vec<u64>),
     /// A reload or a start gave these integrations new destinations, which masking may hide.
     Redirected(Vec<Redirected>),
+    /// The overrides that have not ended when the file begins. Each record has its own format
+    /// number. A [`State`] has them too, but queries skip it, and a large server writes none.
+    Overrides(Vec<(nflog::Key, nflog::Entry)>),
 }
 
 /// An integration that has kept none of its destinations.
@@ -249,6 +252,7 @@ impl Detail {
                 | Self::Coverage(_)
                 | Self::IgnoredReply(_)
                 | Self::Override(..)
+                | Self::Overrides(_)
                 | Self::ManualEscalation(..)
                 | Self::Duty(_)
                 | Self::Muted(..)

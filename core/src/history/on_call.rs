@@ -259,7 +259,7 @@ fn matchers_json(json: &mut Json, sets: &[Matchers]) {
     json.list(sets.iter().flatten(), |json, it| json.string(&it.to_string()));
 }
 
-fn decode(key: &nflog::Key, entry: &nflog::Entry) -> Option<Content> {
+pub(super) fn decode(key: &nflog::Key, entry: &nflog::Entry) -> Option<Content> {
     Some(record::Record::decode(&record::Id::decode(key)?, entry).content)
 }
 

@@ -547,6 +547,7 @@ impl<'a> Builder<'a> {
             | Detail::Live(_)
             | Detail::AfterGap
             | Detail::Outcome(_)
+            | Detail::Overrides(_)
             | Detail::State(_) => return,
         };
         self.push_now(now, action);

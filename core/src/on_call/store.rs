@@ -70,6 +70,14 @@ impl OnCallSnapshot {
         kept.map(|(id, record)| (id.encode(), record.encode()))
     }
 
+    /// As [`encode`](Self::encode), for the overrides that have not ended.
+    pub(crate) fn encode_overrides(&self, now: Timestamp) -> impl Iterator<Item = (Key, Entry)> {
+        let open = self.0.iter().filter(move |(_, record)| {
+            matches!(&record.content, Content::Override(own) if now < own.ends_at)
+        });
+        open.map(|(id, record)| (id.encode(), record.encode()))
+    }
+
     /// Returns all records as entries of the notification log.
     pub(crate) fn encode(&self) -> impl Iterator<Item = (Key, Entry)> {
         self.0.iter().map(|(id, record)| (id.encode(), record.encode()))

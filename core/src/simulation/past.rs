@@ -18,7 +18,7 @@ use super::{ReplayError, run::Run, simulation_settings};
 use crate::{
     alert::Alert,
     cli::Settings,
-    config::{Config, ConfigError, Warnings, split_extensions},
+    config::{Config, ConfigError, Warnings, recorded::without_event_recorder},
     engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD, load_config_with},
     event::Level,
     history::{
@@ -69,10 +69,7 @@ fn load_without_files(
 pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, ReplayError> {
     let settings =
         Settings { config_file: Some("recorded.yml".into()), ..Settings::of_recorded(flags) };
-    // No replay needs the last section of the main file.
-    let (main, _) = split_extensions(text);
-    let end = main.find("\nevent_recorder:").map_or(main.len(), |at| at + 1);
-    let text = [&main[..end], &text[main.len()..]].concat();
+    let text = without_event_recorder(text);
     let mut config = load_without_files(text.as_bytes(), &settings, Warnings::Skip)
         .map_err(ReplayError::RecordedConfig)?;
     if flags.split_whitespace().any(|word| word == KEEPS_MUTED_RESOLUTIONS) {

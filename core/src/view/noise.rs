@@ -1,8 +1,13 @@
 //! The noise report: how often each receiver was notified about each alert name, and which silences
 //! and routes matched nothing.
 
+mod hours;
+mod members;
+mod owners;
 pub(crate) mod people;
 mod print;
+#[cfg(test)]
+mod tests;
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
@@ -53,12 +58,15 @@ pub struct Report {
     /// How much history covers of the period, and of the equally long one before it.
     covered: [Duration; 2],
     has_peers: bool,
+    /// Whether it has the histories of several members.
+    is_merged: bool,
     unread: Vec<String>,
     /// The totals of each receiver, the most notifications first.
     pub(crate) receivers: Vec<Row>,
     /// The rows of each receiver and alert name, in the same order.
     pub(crate) rows: Vec<Row>,
     pub(crate) people: BTreeMap<Arc<str>, people::PersonRow>,
+    hours: hours::Hours,
     pub(crate) unused_silences: Vec<Silence>,
     /// The key and receiver of each route; `None` if the configuration is unknown.
     pub(crate) unused_routes: Option<Vec<(String, String)>>,
@@ -141,6 +149,17 @@ impl Report {
         clock: &Clock,
         config: Option<&Config>,
     ) -> Self {
+        let report = Self::of_alerts(history, period, clock, config);
+        report.with_people_and_hours(history, &[history], config)
+    }
+
+    /// Builds the report without people.
+    fn of_alerts(
+        history: &RecordedHistory,
+        period: (Timestamp, Timestamp),
+        clock: &Clock,
+        config: Option<&Config>,
+    ) -> Self {
         let (since, until) = period;
         let history_filter = HistoryFilter {
             since,
@@ -150,7 +169,6 @@ impl Report {
         };
         let episodes = history.problems(&history_filter);
         Self::of_episodes(history, period, clock, &episodes, &|_| true, &|_| true)
-            .with_people(history, config, &|_| true, &|_| true)
             .with_unused(history, &episodes, config)
     }
 
@@ -233,10 +251,12 @@ impl Report {
             covered: [Gap::covered(&gaps, since, until), covered_before],
             gaps,
             has_peers,
+            is_merged: false,
             unread,
             receivers,
             rows,
             people: BTreeMap::new(),
+            hours: hours::Hours::default(),
             unused_silences: Vec::new(),
             unused_routes: None,
         }

@@ -1,5 +1,7 @@
 //! The command `report`: the noise report of a period.
 
+use std::path::Path;
+
 use campana_core::{
     config::Config,
     history::{EventKind, RecordedHistory, Text},
@@ -29,15 +31,26 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
             .ok_or_else(|| format!("--timezone: {name:?} is not a time zone such as Asia/Tokyo"))?,
         None => zone::local()?,
     };
-    if session.optional("history").is_none() {
+    let members = members(session)?;
+    if let [session] = &members[..]
+        && session.optional("history").is_none()
+    {
         let client = Client::new(session)?;
         if is_restricted(&client) {
             return print(&from_server(session, &client, (since, until), &zone)?);
         }
     }
-    let history = read_history(session, needed_since(since, until))?;
-    let config = config_at(&history, until)?;
-    let report = Report::new(&history, (since, until), &Clock::Zone(zone), config.as_ref());
+    let read = |member| read_history(member, needed_since(since, until));
+    let histories = members.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+    // The routes are those of the first member whose records reach furthest.
+    let last_gap = |history: &&RecordedHistory| {
+        let gap = history.gaps(since, until).pop().filter(|gap| gap.until == until);
+        gap.map(|gap| gap.until.since(gap.from))
+    };
+    let latest = histories.iter().min_by_key(last_gap).expect("there is at least one member");
+    let config = config_at(latest, until)?;
+    let report =
+        Report::of_members(&histories, (since, until), &Clock::Zone(zone), config.as_ref());
     if !report.is_covered() {
         return Err("history has no record of this period; use an earlier --since".to_owned());
     }
@@ -47,6 +60,24 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
         OutputFormat::Simple => align(&report.text(SHOWN_MAX)),
         OutputFormat::Extended => align(&report.text(usize::MAX)),
     })
+}
+
+/// Returns an invocation for each history to read: those of the arguments, or else of the flags.
+fn members(session: &Session) -> Result<Vec<Session>, Failure> {
+    if session.values().is_empty() {
+        return Ok(vec![session.clone()]);
+    }
+    if session.optional("history").is_some() {
+        return Err("--history cannot be combined with members; pass its path as one".to_owned());
+    }
+    let member = |source: &String| match source {
+        url if url.contains("://") => Ok(session.with_flag("alertmanager.url", url)),
+        path if Path::new(path).exists() => Ok(session.with_flag("history", path)),
+        _ => Err("a member is neither a URL nor an existing data directory or bundle; write a \
+                  URL with its scheme, such as http://campana-1:9093"
+            .to_owned()),
+    };
+    session.values().iter().map(member).collect()
 }
 
 /// Returns the report as the server computes it, for a client that may not download history files.

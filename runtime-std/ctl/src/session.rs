@@ -28,6 +28,7 @@ use crate::table::PROGRAM;
 pub(crate) type Failure = String;
 
 /// One invocation of campanactl.
+#[derive(Clone)]
 pub(crate) struct Session {
     /// The name by which the binary was invoked, without its directory.
     pub(crate) program: String,
@@ -142,6 +143,13 @@ impl Session {
     pub(crate) fn given(&self, name: &str) -> Option<&str> {
         let given = self.line.given.get(name).and_then(|values| values.last());
         given.or_else(|| self.defaults.get(name)).map(String::as_str)
+    }
+
+    /// Returns the same invocation, as if a flag had been given this value.
+    pub(crate) fn with_flag(&self, name: &'static str, value: &str) -> Self {
+        let mut other = self.clone();
+        other.line.given.insert(name, vec![value.to_owned()]);
+        other
     }
 
     /// Returns a flag's value.

@@ -335,7 +335,13 @@ const SCHEDULE: Command = Command {
             flags: &[
                 CONFIG_FILE,
                 EXTENSIONS_FILE,
-                Flag::new("at", Text, "", "Show this time instead of now.").of("TIME"),
+                Flag::new(
+                    "at",
+                    Text,
+                    "",
+                    "Show this time instead of now; the past comes from history.",
+                )
+                .of("TIME"),
             ],
             values: values("schedules", "Names of the schedules; all by default."),
             ..Command::new("show", "Show who is on call, and the shifts of four weeks.")
@@ -779,11 +785,14 @@ const WHAT_IF: Command = Command {
 const REPORT: Command = Command {
     more: "For each receiver and alert name: delivered notifications, those at night (22:00 to \
            07:00), failed ones, how often alerts fired, short-lived alerts (under 5m), flapping \
-           alerts (3 times in 1h), and the change in notifications from the period before. Then the \
-           silences and routes that matched no alert.",
+           alerts (3 times in 1h), and the change in notifications from the period before. Then each \
+           person's pages and hours on call, and the silences and routes that matched no alert.\
+           \n\nWith several members, each event counts once, and one fills the gaps of another. \
+           That needs the permission admin.",
     examples: &[
         ("report", "the last week"),
         ("report --since=7d --timezone=Asia/Tokyo --csv > noise.csv", "for a spreadsheet"),
+        ("report --since=30d http://campana-1:9093 http://campana-2:9093", "a whole cluster"),
     ],
     flags: &[
         Flag::new(
@@ -799,7 +808,8 @@ const REPORT: Command = Command {
             .of("NAME"),
         Flag::new("csv", Switch, "false", "Print CSV instead of the format of --output."),
     ],
-    ..Command::new("report", "Report noisy alerts, and unused silences and routes.")
+    values: values("members", "URLs, data directories or bundles of the members of a cluster."),
+    ..Command::new("report", "Report noisy alerts, hours on call, and unused silences and routes.")
 };
 
 const BUNDLE: Command = Command {

@@ -2,6 +2,7 @@
 //! runs them concurrently.
 
 mod access_proxy;
+mod accounting;
 mod acknowledgements;
 mod aws;
 mod browser;

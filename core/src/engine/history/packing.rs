@@ -281,6 +281,7 @@ impl InitialState {
             writer.detail(now, &Detail::AfterGap);
         }
         writer.config(now, self.config.hash, &self.config.joined_original());
+        writer.detail(now, &Detail::Overrides(self.records.encode_overrides(now).collect()));
         for name in &self.members {
             writer.member(now, name, true);
         }

@@ -255,6 +255,7 @@ impl Aliases {
             | Detail::BeatGap(..)
             | Detail::NewStart
             | Detail::Override(..)
+            | Detail::Overrides(_)
             | Detail::IgnoredReply(_)
             | Detail::Duty(_) => {}
         }

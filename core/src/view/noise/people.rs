@@ -8,7 +8,12 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Report, lost_notifications};
+use super::{
+    Clock, Report,
+    hours::Hours,
+    lost_notifications,
+    owners::{Owner, Owners},
+};
 use crate::{
     config::Config,
     history::{
@@ -17,6 +22,7 @@ use crate::{
     },
     nflog::Reason,
     time::{Timestamp, duration::format_prometheus},
+    view::past_rosters::visit_rosters,
 };
 
 /// The counts of one person.
@@ -52,20 +58,60 @@ impl PersonRow {
 }
 
 impl Report {
-    /// Adds the people of a configuration who were paged about an alert that `is_chosen`, by a
-    /// notification that `is_counted`.
+    /// Adds the people who were paged about an alert that `is_chosen`, by a notification that
+    /// `is_counted`. They are those of the recorded configurations, or else of `config`.
     pub(crate) fn with_people(
-        mut self,
+        self,
         history: &RecordedHistory,
         config: Option<&Config>,
         is_chosen: &dyn Fn(u32) -> bool,
         is_counted: &dyn Fn(&NotificationRecord) -> bool,
     ) -> Self {
-        let schedules = config.map(|it| &it.extensions().schedules);
-        let Some(schedules) = schedules.filter(|it| it.people().next().is_some()) else {
-            return self;
-        };
+        let ((since, until), mut owners) = (self.period, Owners::default());
+        visit_rosters(&[history], since..until, config, |part, recorded, _| {
+            owners.add(part.start, recorded);
+        });
+        self.with_pages(history, owners, config, is_chosen, is_counted)
+    }
+
+    /// Adds all pages in `history`, and the hours on call in the histories that it was made of.
+    pub(super) fn with_people_and_hours(
+        self,
+        history: &RecordedHistory,
+        members: &[&RecordedHistory],
+        config: Option<&Config>,
+    ) -> Self {
         let (since, until) = self.period;
+        let (mut owners, mut hours) = (Owners::default(), Hours::default());
+        let mut has_schedules = config.is_some_and(|own| !own.extensions().schedules.is_empty());
+        let unknown = visit_rosters(members, since..until, config, |part, recorded, overrides| {
+            owners.add(part.start, recorded);
+            has_schedules |= !recorded.extensions().schedules.is_empty();
+            overrides.inspect(|overrides| hours.add(&part, recorded.roster(overrides)));
+        });
+        if has_schedules {
+            hours.unknown = unknown.length();
+        }
+        Self { hours, ..self }.with_pages(history, owners, config, &|_| true, &|_| true)
+    }
+
+    fn with_pages(
+        mut self,
+        history: &RecordedHistory,
+        mut owners: Owners,
+        config: Option<&Config>,
+        is_chosen: &dyn Fn(u32) -> bool,
+        is_counted: &dyn Fn(&NotificationRecord) -> bool,
+    ) -> Self {
+        let (since, until) = self.period;
+        // A server that loads only a part of a file lacks its configuration.
+        if let Some(config) = config.filter(|_| owners.is_empty()) {
+            owners = Owners::default();
+            owners.add(since, config);
+        }
+        if owners.is_empty() {
+            return self;
+        }
         let filter = HistoryFilter { until: Some(until), ..HistoryFilter::default() };
         let answers = history.acknowledgement_events(&filter).into_iter();
         let mut answers = answers.filter(|it| !it.is_expiry).peekable();
@@ -80,18 +126,23 @@ impl Report {
             }
             let EventKind::Told(index) = event.what else { continue };
             let sent = &history.told[index as usize];
-            let person = schedules.owner(&history.text(sent.receiver));
+            let owner = owners.get(&history.text(sent.receiver), at);
             let is_page = sent.error.is_empty()
                 && is_counted(sent)
                 && !lost.contains(&index)
                 && history.text(sent.reason) != Reason::SomeAlertsResolved.as_str();
-            let Some(person) = person.filter(|_| is_page) else { continue };
+            let Some(Owner { name: person, location }) = owner.filter(|_| is_page) else {
+                continue;
+            };
             let alerts = history.notified_alerts(sent).iter();
             let mut firing = alerts.filter(|it| !it.1 && is_chosen(it.0)).peekable();
             if at >= since && firing.peek().is_some() {
                 let row = self.people.entry(person.clone()).or_default();
                 row.pages += 1;
-                row.at_night += usize::from(self.clock.is_night(at));
+                let own_clock = location.as_ref().map(|location| {
+                    Clock::Offset((location.offset_seconds(at.parts().0) / 60) as i16)
+                });
+                row.at_night += usize::from(own_clock.as_ref().unwrap_or(&self.clock).is_night(at));
             }
             for (alert, _) in firing {
                 unanswered.entry(*alert).or_default().entry(person).or_insert(at);

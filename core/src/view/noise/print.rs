@@ -7,7 +7,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Clock, NIGHT, Report, Row, people::PersonRow};
+use super::{Clock, NIGHT, Report, Row, hours::decimal, people::PersonRow};
 use crate::{
     history::{gaps_json, time_json},
     silence::Silence,
@@ -75,12 +75,13 @@ impl Report {
             ));
         }
         if self.has_peers {
-            notes.push(
-                "this is the history of one cluster member; it includes notifications sent by \
-                 peers only if the notification log records them"
-                    .into(),
-            );
+            let whose = if self.is_merged { "some cluster members" } else { "one cluster member" };
+            notes.push(format!(
+                "this is the history of {whose}; it includes notifications sent by peers only if \
+                 the notification log records them"
+            ));
         }
+        notes.extend(self.hours.note());
         if self.unused_routes.is_none() {
             notes.push("unused routes are listed only without filters".into());
         }
@@ -122,6 +123,10 @@ impl Report {
             .iter()
             .map(|(name, row)| format!("{}\t{}", for_terminal(name), row.cells().join("\t")));
         list(&format!("Person\t{}", PersonRow::HEADINGS.join("\t")), people.collect());
+        let hours = self.hours.rows().map(|(schedule, person, total)| {
+            format!("{}\t{}\t{}", for_terminal(schedule), for_terminal(person), decimal(total))
+        });
+        list("Schedule\tPerson\tHours on call", hours.collect());
         let silence = |it: &Silence| {
             let colon = if it.comment.is_empty() { "" } else { ": " };
             let text = format!("{}{colon}{}", Self::describe_silence(it), it.comment);
@@ -172,6 +177,15 @@ impl Report {
                     row.median_seconds().inspect(|it| json.number("secondsToAcknowledge", it));
                 });
             });
+            json.key("onCall");
+            json.list(self.hours.rows(), |json, (schedule, person, total)| {
+                json.object(|json| {
+                    json.text("schedule", schedule);
+                    json.text("person", person);
+                    json.number("hours", decimal(total));
+                    json.number("seconds", total.as_secs());
+                });
+            });
             json.key("unusedSilences");
             json.list(&self.unused_silences, |json, silence| {
                 json.object(|json| {
@@ -198,36 +212,53 @@ impl Report {
 
     /// Returns the report as one CSV table. The first column holds the kind of row.
     pub fn csv(&self) -> String {
-        let mut out =
-            format!("kind,receiver,alertname,{},change,detail\r\n", Row::FIELDS.join(","));
-        let mut write = |kind: &str, [receiver, name]: [&str; 2], numbers: &str, detail: &str| {
-            let [receiver, name, detail] = [receiver, name, detail].map(csv_cell);
-            out += &format!("{kind},{receiver},{name},{numbers},{detail}\r\n");
+        let first = ["receiver", "alertname"];
+        let last =
+            ["change", "detail", "acknowledged", "secondsToAcknowledge", "schedule", "hours"];
+        let columns = [&first[..], &Row::FIELDS, &last].concat();
+        let mut out = format!("kind,{}\r\n", columns.join(","));
+        let mut write = |kind: &str, cells: &[(&str, String)]| {
+            debug_assert!(
+                cells.iter().all(|(name, _)| columns.contains(name)),
+                "cells have columns"
+            );
+            let cell = |column: &&str| {
+                cells.iter().find(|(name, _)| name == column).map_or("", |(_, cell)| cell.as_str())
+            };
+            out += &format!("{kind},{}\r\n", Vec::from_iter(columns.iter().map(cell)).join(","));
         };
+        let text = |column: &'static str, text: &str| (column, csv_cell(text));
         for row in self.receivers.iter().chain(&self.rows) {
-            let change = self.change(row).map(|it| it.to_string()).unwrap_or_default();
-            let numbers = format!("{},{change}", row.counts().map(|it| it.to_string()).join(","));
-            match &row.alertname {
-                Some(name) => write("alert", [&row.receiver, name], &numbers, ""),
-                None => write("receiver", [&row.receiver, ""], &numbers, ""),
-            }
+            let counts = Row::FIELDS.into_iter().zip(row.counts().map(|count| count.to_string()));
+            let mut cells = Vec::from_iter(counts.chain([text("receiver", &row.receiver)]));
+            cells.extend(self.change(row).map(|change| ("change", change.to_string())));
+            cells.extend(row.alertname.as_deref().map(|name| text("alertname", name)));
+            write(if row.alertname.is_some() { "alert" } else { "receiver" }, &cells);
         }
         for (name, row) in &self.people {
-            let [pages, at_night, acknowledged, median] = row.cells();
-            let numbers = format!("{pages},{at_night}{}", ",".repeat(Row::FIELDS.len() - 1));
-            let detail = format!("acknowledged: {acknowledged}; time to acknowledge: {median}");
-            write("person", [name, ""], &numbers, &detail);
+            let median = row.median_seconds().map(|seconds| seconds.to_string());
+            let cells = [
+                text("receiver", name),
+                ("notifications", row.pages.to_string()),
+                ("atNight", row.at_night.to_string()),
+                ("acknowledged", row.waits.len().to_string()),
+                ("secondsToAcknowledge", median.unwrap_or_default()),
+            ];
+            write("person", &cells);
         }
-        let no_numbers = ",".repeat(Row::FIELDS.len());
+        for (schedule, person, total) in self.hours.rows() {
+            let hours = ("hours", decimal(total));
+            write("on-call", &[text("receiver", person), text("schedule", schedule), hours]);
+        }
         for silence in &self.unused_silences {
             let detail = format!("silence {}: {}", silence.id.0, Self::describe_silence(silence));
-            write("unused-silence", ["", ""], &no_numbers, &detail);
+            write("unused-silence", &[text("detail", &detail)]);
         }
         for (key, receiver) in self.unused_routes.iter().flatten() {
-            write("unused-route", [receiver, ""], &no_numbers, key);
+            write("unused-route", &[text("receiver", receiver), text("detail", key)]);
         }
-        self.gaps.iter().for_each(|gap| write("gap", ["", ""], &no_numbers, &gap.describe()));
-        self.notes().iter().for_each(|note| write("note", ["", ""], &no_numbers, note));
+        self.gaps.iter().for_each(|gap| write("gap", &[text("detail", &gap.describe())]));
+        self.notes().iter().for_each(|note| write("note", &[text("detail", note)]));
         out
     }
 }

@@ -71,7 +71,7 @@ fn the_report_lists_noisy_alerts_and_unused_routes_and_silences() {
     assert_eq!(json_of(report(&["--since=30m", "-ojson"]).as_bytes())["alerts"], json!([]));
 
     let csv = report(&["--since=170m", &day, "--csv"]);
-    assert!(csv.contains("\r\nalert,chat,'=1+1\\n,1,0,0,2,0,0,1,\r\n"), "{csv}");
+    assert!(csv.contains("\r\nalert,chat,'=1+1\\n,1,0,0,2,0,0,1,,,,,\r\n"), "{csv}");
     // History does not cover the week before.
     let text = report(&[&day]);
     let line = text.lines().find(|line| line.contains("Flap ")).expect("a row");
