@@ -23,6 +23,7 @@ use campana_tests::{
 mod outputs;
 mod senders;
 mod served;
+mod teams;
 mod timelines;
 mod tutorial;
 

@@ -19,7 +19,7 @@ fn tutorial() -> Page {
 }
 
 /// Writes each YAML block to the file that its first line names.
-fn write_files(page: &Page, home: &Path) {
+pub(super) fn write_files(page: &Page, home: &Path) {
     fs::create_dir_all(home.join(".config/amtool")).expect("the directory is writable");
     for block in page.blocks(&["yaml"]) {
         let name = block.lines().next().and_then(|it| it.strip_prefix("# ")).expect("a file name");
