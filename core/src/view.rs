@@ -13,6 +13,8 @@ mod list;
 pub mod noise;
 mod on_call;
 pub(crate) mod paged;
+mod past_rosters;
+mod past_shifts;
 mod route_labels;
 mod summaries;
 

@@ -2,6 +2,7 @@
 
 mod form;
 mod outcome;
+mod remarks;
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
@@ -68,6 +69,9 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
             h1 { "On-call" }
             (layout::errors(&choice.refused))
             @if let Some(outcome) = choice.outcome { (outcome.show()) }
+            @if choice.outcome == Some(OverrideOutcome::Created) {
+                (remarks::newly_covered(cx, name))
+            }
             @for warning in cx.view.roster().warnings(cx.now) {
                 p.warning { "Warning: " (warning) "." }
             }
@@ -146,6 +150,7 @@ fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
                     a href=(schedule_link(cx.about, Some(name))) { "All " (shifts.len()) " shifts" }
                 }
             }
+            (remarks::absences(cx, schedule))
         }
     }
 }
@@ -195,6 +200,7 @@ fn row(cx: Context<'_>, schedule: &OnCallSchedule, shift: &Shift) -> Markup {
         div {
             b { (who(schedule, shift.person.as_ref())) }
             @if shift.override_id.is_some() { span.tag.by { "override" } }
+            @if let Some(away) = &shift.away { span.tag { bdi { (away) } " is away" } }
             small { (period(cx, shift.starts_at, shift.ends_at)) }
         }
         @if cx.may_override(&schedule.name) {
@@ -208,6 +214,7 @@ fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
     let mut all = Vec::from_iter(cx.view.overrides().iter());
     all.retain(|it| cx.now < it.ends_at && schedule.is_none_or(|name| *it.schedule == *name));
     all.sort_by_key(|it| it.starts_at);
+    let overlaps = cx.view.roster().overlaps(cx.now);
     html! { @if !all.is_empty() {
         form.card.flat #overrides method="post" action=(schedule_link(cx.about, schedule)) {
             h2.head { "Overrides" }
@@ -217,6 +224,7 @@ fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
                     small {
                         (period(cx, it.starts_at, it.ends_at)) ", by " bdi { (it.created_by) }
                     }
+                    (remarks::overlap(overlaps.get(&*it.id)))
                 }
                 @if cx.may_override(&it.schedule) {
                     button type="submit" name="expire" value=(it.id) { "End override" }
