@@ -43,7 +43,7 @@ impl Site {
         }
         let page = Page::find(path_of(target.endpoint), &query).expect("every form has a page");
         Next::Query(Query {
-            kind: QueryKind::Page(Box::new(page), page::offset(head), self.mount.link_prefix(head)),
+            kind: QueryKind::Page(Box::new(page), page::zone(head), self.mount.link_prefix(head)),
             handler: target.handler,
             allowed: None,
             history: None,

@@ -984,7 +984,7 @@ impl Engine {
         now: Now,
         draft: &EscalationDraft,
     ) -> Result<Handled, RequestError> {
-        let EscalationDraft(alerts) = draft;
+        let alerts = &draft.selection;
         if let Some(earlier) =
             submissions::screen_alerts(now.wall, alerts, &self.state, &self.records)?
         {
