@@ -337,6 +337,32 @@ export const changes = {
     },
   ),
 
+  "after Back, the silence form reports no success for a silence that has changed or ended": scene(
+    1,
+    async ({ page, url, newSilence, silences }) => {
+      const save = async () => {
+        await page.click("#send");
+        await saved(page);
+        return silences();
+      };
+      await newSilence();
+      await expireSilence(url, (await save())[0].id);
+      await page.goBack();
+      await page.click("#send");
+      assert.match(await text(page, "#notice span, #problem:has-text('Submit again')"), /has ended or changed/);
+      assert.deepEqual(await silences(), []);
+      await page.goto(`${url}/silences/${(await save())[0].id}/edit`);
+      for (const label of ["1 hour", "1 week", "1 hour"]) {
+        await page.click(`label:has-text("${label}")`);
+        assert.deepEqual(
+          (await save()).map(minutesLeft).map((left) => left <= 60),
+          [label === "1 hour"],
+        );
+        await page.goBack();
+      }
+    },
+  ),
+
   "a slow +1h says that it waits, and counts once": scene(0, async ({ page, url, matchers, silences }) => {
     const id = await postSilence(url, matchers());
     const [before] = await silences();

@@ -51,7 +51,7 @@ function files(port) {
 
 // Runs a test with a server of its own, on a short page that refreshes every second.
 const scene =
-  (test, { flags, allow } = {}) =>
+  (test, { flags, ...options } = {}) =>
   async (world) => {
     const webhook = await startWebhook();
     const stops = [webhook.stop];
@@ -63,7 +63,7 @@ const scene =
     try {
       const { url } = await start(flags);
       const memory = { refresh: "1", defaultCreator: "me" };
-      const { page, context, close } = await open(world.browser, { memory, allow, height: 500 });
+      const { page, context, close } = await open(world.browser, { memory, height: 500, ...options });
       stops.push(() => context.close());
       const api = async (path, method = "GET") => (await fetch(`${url}/api/v2/${path}`, { method })).text();
       const fire = (alertname, labels = {}) => postAlerts(url, [{ labels: { alertname, ...labels } }]);
@@ -216,6 +216,87 @@ export const freshness = {
       await see(page, "Acknowledge 2 alerts");
       assert.equal(await page.inputValue("#comment"), "typed with care");
     },
+  ),
+
+  "a refused form keeps its input and its time zone through a refresh": scene(
+    async ({ page, url, api }) => {
+      await page.goto(`${url}/on-call`);
+      await page.getByText("Take this shift").nth(0).click();
+      const start = await page.inputValue("#start");
+      await page.fill("#end", "2020-01-01T10:00");
+      await page.click("button[value=ann]");
+      await page.waitForSelector("#refused");
+      await refreshed(page);
+      assert.equal(await page.locator(BAR).count(), 0);
+      const endsAt = new Date(Date.now() + 30 * 86400e3).toISOString();
+      await post(url, "/api/v2/overrides", { schedule: "db", person: "ann", createdBy: "cem", endsAt });
+      await see(page, "by an override");
+      assert.ok(await page.isVisible("#refused"));
+      await page.click(BAR);
+      await page.waitForSelector("#refused", { state: "detached" });
+      const values = await Promise.all(["#start", "#end", "[name=zone]"].map((field) => page.inputValue(field)));
+      assert.deepEqual(values, [start, "2020-01-01T10:00", "Asia/Tokyo"]);
+      const { day } = /(?<day>.*)T/.exec(endsAt).groups;
+      await page.fill("#end", `${day}T10:00`);
+      await page.click("button[value=ann]");
+      await see(page, "You created an override");
+      assert.ok((await api("overrides")).includes(`${day}T01:00:00`));
+    },
+    { allow: [/400/], timezoneId: "Asia/Tokyo" },
+  ),
+
+  "the silence form says that its alerts or its silence have changed": scene(async ({ page, url, api, fire }) => {
+    await fire("Shared", { host: "a" });
+    const id = await postSilence(url, [["alertname", "Shared"]]);
+    await page.goto(`${url}/silences/${id}/edit`);
+    await page.fill("#comment", "typed with care");
+    await fire("Shared", { host: "b" });
+    await see(page, "The form is out of date");
+    assert.equal(await text(page, "#hit"), "Silences 1 alert now");
+    await page.click(BAR);
+    await see(page, "Silences 2 alerts now");
+    assert.equal(await page.locator(BAR).count(), 0);
+    await api(`silence/${id}`, "DELETE");
+    await page.click(BAR);
+    await see(page, "has expired or was replaced");
+    assert.equal(await page.inputValue("#comment"), "typed with care");
+  }),
+
+  "the button that escalates follows the chosen receiver, and the comment stays": scene(async ({ page, url, fire }) => {
+    await fire("Shared");
+    await page.goto(`${url}/acknowledge?filter=alertname=Shared&action=escalate`);
+    await page.fill("#comment", "typed with care");
+    const isFetch = (route) => route.request().resourceType() === "fetch";
+    await page.route("**/acknowledge?*", (route) => (isFetch(route) ? null : route.continue()));
+    await page.selectOption("#page-to", "team");
+    await page.click("#escalate button");
+    assert.match(await text(page, "#notice span, #outcome"), /^Nothing was escalated/);
+    await page.unroute("**/acknowledge?*");
+    await page.click("button:text-is('Choose')");
+    await page.click("button:has-text('Escalate now to team')");
+    await see(page, /Escalated to team by me .*typed with care/);
+  }),
+
+  "the page that reports an acknowledgement says when it has ended": scene(async ({ page, url, api, fire }) => {
+    await fire("Shared");
+    await page.goto(`${url}/acknowledge?filter=alertname=Shared`);
+    await page.click("#acknowledge button");
+    await api(`acknowledgements/${await page.getAttribute("[name=expire]", "value")}`, "DELETE");
+    await page.waitForSelector("#acknowledge");
+    assert.equal(await text(page, "#outcome"), "You acknowledged 1 alert. That acknowledgement has ended.");
+    await page.click("#acknowledge button");
+    await page.waitForSelector("[name=expire]");
+    assert.equal(await text(page, "#outcome"), "You acknowledged 1 alert.");
+  }),
+
+  "without HTTPS, a failed refresh has the server's reason": scene(
+    async ({ page, url }) => {
+      await page.goto(`${url.replace("127.0.0.1", "campana.test")}/status`);
+      await page.evaluate(() => history.replaceState(null, "", "/nowhere"));
+      await page.waitForSelector(BAR);
+      assert.match(await text(page, ".news"), /page not found/);
+    },
+    { allow: [/404/] },
   ),
 
   "the page of an alert keeps its last days and the selected text": scene(async ({ page, url, api, fire }) => {

@@ -70,6 +70,11 @@ pub(super) fn show(cx: Context<'_>, query: &Query) -> Markup {
             // Behind a load balancer, this member may not have the record yet.
             @let count = alerts(cx, query).len();
             "You " (it.0) " " @if count == 0 { "the alerts" } @else { (plural(count, "alert")) } "."
+            @let known = cx.view.acknowledgements();
+            @let own = last(query, RECORD).and_then(|id| known.get(id));
+            @if own.is_some_and(|own| !known.is_active(own, cx.now)) {
+                " That acknowledgement has ended."
+            }
         },
         Some(Outcome::UNACKNOWLEDGED) => html! { "You ended the acknowledgement." },
         Some(Outcome::ALREADY_ENDED) => {

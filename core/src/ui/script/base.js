@@ -73,7 +73,8 @@ async function request(url, options = {}) {
   const isProxy = answer.status === 401 && !type.includes("json");
   if (answer.type === "opaqueredirect" || isProxy) throw new Error(SESSION);
   if (answer.ok) return { text, type };
-  let why = type.includes("html") ? "" : text.trim();
+  // Without HTTPS, the server cannot tell a script from a navigation, and responds with its error page.
+  let why = type.includes("html") ? (one("main > [role=alert]", parsePage(text))?.textContent ?? "") : text.trim();
   try {
     const read = JSON.parse(why);
     why = read.message ?? read;
@@ -86,7 +87,8 @@ async function request(url, options = {}) {
   throw Object.assign(error, { status: answer.status, text });
 }
 
-const parsePage = (text) => new DOMParser().parseFromString(text, "text/html");
+// The style of an error page would violate the policy of this page.
+const parsePage = (text) => new DOMParser().parseFromString(text.replace(/<style>[^<]*<\/style>/, ""), "text/html");
 
 // Fetches a page or a fragment, which must contain an element that matches the selector `sign`.
 async function page(url, sign, signal = null) {

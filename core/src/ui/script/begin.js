@@ -9,6 +9,7 @@ function dress(within) {
   for (const [selector, work] of /** @type {[string, any][]} */ ([
     ["#silence", dressSilenceForm],
     ["#acknowledge, #escalate", dressAuthor],
+    ["#page-to", dressReceiverChoice],
     ["#take", dressTake],
     ["#settings", dressSettings],
     ["#what-if", dressWhatIf],
@@ -52,6 +53,24 @@ function dressAuthor(form) {
   if (author.readOnly) return;
   author.value ||= recall("defaultCreator", "");
   form.addEventListener("submit", () => author.value.trim() && remember("defaultCreator", author.value.trim()));
+}
+
+// Applies the choice of a receiver at once and in place, so that the button agrees with it and typed text stays.
+function dressReceiverChoice(select) {
+  const choose = (event) => {
+    event.preventDefault();
+    history.replaceState(null, "", `?${new URLSearchParams(/** @type {any} */ (new FormData(select.form)))}`);
+    refresh(true);
+  };
+  select.addEventListener("change", choose);
+  select.form.addEventListener("submit", choose);
+  one("#main").addEventListener("submit", (event) => {
+    const form = event.target;
+    if (!form.matches("#escalate") || !select.isConnected) return;
+    if ((form.elements.receiver?.value ?? "") === select.value) return;
+    choose(event);
+    notice("Nothing was escalated: the button did not have your choice yet. Check it, and try again.");
+  });
 }
 
 // Makes the time fields of the form that takes a shift use the user's time zone.

@@ -66,6 +66,13 @@ async function savedBy(attempt) {
   return attempt.id;
 }
 
+// Returns whether the silence that an attempt has saved has ended or changed since.
+const isSuperseded = ({ id, body }) =>
+  current({ id, endsAt: body.endsAt, comment: body.comment }).then(
+    () => false,
+    (error) => error.isOutdated || error.status === 404 || Promise.reject(error),
+  );
+
 // Posts a silence, and returns its ID. `keep` is called whenever the attempt has changed.
 async function postAttempt(attempt, body, keep = () => {}) {
   attempt.body = body;

@@ -4,6 +4,7 @@ const SLOW_MS = 5000;
 const TIMEOUT_MS = 30000;
 // The section with an alert's last days reads much history.
 const DAYS_MS = 60000;
+const FORM_OUTDATED = "The form is out of date. Update it";
 
 // Cancels the refresh in flight.
 let loading = null;
@@ -13,8 +14,7 @@ const begunForms = new WeakSet();
 // A forced refresh follows a request of the user, and holds nothing back. Resolves when the page is fresh, or says
 // that it is not.
 async function refresh(force = false) {
-  // The silence form has its own preview, which saving checks. A refused form cannot be loaded again.
-  const isPaused = () => one("#silence, #refused") || (!force && (document.hidden || one("dialog[open]")));
+  const isPaused = () => !force && (document.hidden || one("dialog[open]"));
   if (isPaused() || (loading && !force)) return;
   loading?.abort();
   const own = new AbortController();
@@ -27,7 +27,12 @@ async function refresh(force = false) {
     };
     const timers = [setTimeout(fail, SLOW_MS, "The server is slow"), setTimeout(() => own.abort(), TIMEOUT_MS)];
     load(own.signal)
-      .then((fresh) => loading === own && !isPaused() && update(fresh, force))
+      .then(async (fresh) => {
+        if (loading !== own || isPaused()) return;
+        if (!one("#silence")) return update(fresh, force);
+        const isOutdated = await refreshSilenceForm(fresh, force, own.signal);
+        if (loading === own) updateFrame(fresh, isOutdated ? FORM_OUTDATED : "");
+      })
       .catch((error) => fail(error.message))
       .finally(() => {
         timers.forEach(clearTimeout);
@@ -91,6 +96,9 @@ function update(fresh, force) {
   const held = every(`details.menu[open]${hasDays ? ", #days" : ""}`);
   for (const row of rows.values()) row.classList.remove("over", "outdated");
   const pending = force ? "" : holdRows(rows, next, held) || holdForms(next, held);
+  // The fields of a refused form were served as the user had filled them in, and in the user's time zone.
+  for (const form of every(FORMS_TO_FILL_IN))
+    if (counterpart(form, next)) held.push(...every(".in, [name=zone]", form));
   patch(main, next, held);
   // A row that has moved to another section is a new element.
   for (const [key, row] of rowsOf(main)) {
@@ -98,15 +106,21 @@ function update(fresh, force) {
     if (isExpanded(old)) one("details", row).open = true;
     if (one(":checked", old) && one("input", row)) one("input", row).checked = true;
   }
-  if (!pending) one("#fresh time").replaceWith(one("#fresh time", fresh));
-  document.title = fresh.title;
-  one("link[rel=icon]").href = one("link[rel=icon]", fresh).href;
-  warn("", pending, () => refresh(true));
+  updateFrame(fresh, pending);
   dress(document.body);
   if (!one(":focus")) focus?.focus({ preventScroll: true });
   restoreFocus();
   for (const row of rowsOf(main).values()) fill(row);
   if (hasDays) loadDays(hasDays);
+}
+
+// Updates what is around the content. `pending` is what is held back, in words.
+function updateFrame(fresh, pending) {
+  if (!pending) one("#fresh time").replaceWith(one("#fresh time", fresh));
+  showTimes(one("#fresh"));
+  document.title = fresh.title;
+  one("link[rel=icon]").href = one("link[rel=icon]", fresh).href;
+  warn("", pending, () => refresh(true));
 }
 
 // While a row is in use, it keeps its alerts and no row moves. Returns what is held back, in words.
@@ -137,17 +151,22 @@ function holdRows(rows, next, held) {
   return text || (hasMoved ? "Show the new order" : "");
 }
 
+const FORMS_TO_FILL_IN = "form[id][method=post]:has([type=hidden]):has(.in)";
+const counterpart = (form, next) => one(`form#${form.getAttribute("id")}`, next);
+
 // The hidden fields of a form to fill in say what the user saw, so only the user updates them. Such a form is removed
 // only if the user has not begun it. Returns what is held back, in words.
 function holdForms(next, held) {
   const versions = "[name=fingerprints], [name=acknowledgements], [name=overrides]";
-  const meaning = (form) => form.textContent + every(versions, form).map((field) => field.value);
+  const meaning = (form) => String(every(`p, button, ${versions}`, form).map((part) => part.textContent || part.value));
+  const refusal = one("#refused");
+  if (refusal) held.push(refusal);
   let pending = "";
-  for (const form of every("form[id][method=post]:has([type=hidden]):has(.in)")) {
-    const other = one(`form#${form.getAttribute("id")}`, next);
-    if (!other && !begunForms.has(form) && !form.matches(":focus-within")) continue;
+  for (const form of every(FORMS_TO_FILL_IN)) {
+    const other = counterpart(form, next);
+    if (!other && !refusal && !begunForms.has(form) && !form.matches(":focus-within")) continue;
     held.push(form);
-    if (!other || meaning(other) !== meaning(served.get(form).source)) pending = "The form is out of date. Update it";
+    if (!other || meaning(other) !== meaning(served.get(form).source)) pending = FORM_OUTDATED;
   }
   return pending;
 }

@@ -90,6 +90,10 @@ async function lookBack() {
   }
 }
 
+// Compares the silence form with its page as it is now, and resolves to whether it is out of date. A forced refresh
+// updates it.
+let refreshSilenceForm;
+
 function dressSilenceForm(form) {
   const { comment, creator, annotations } = form.elements;
   const [must, hits, problem, send] = ["#must", "#hits", "#problem", "#send"].map((selector) => one(selector));
@@ -126,7 +130,7 @@ function dressSilenceForm(form) {
   };
 
   // Matchers: the server parses them and returns the affected alerts.
-  const loadPreview = (query) => page(`${prefix}/silences/preview?${query}`, "#hits");
+  const loadPreview = (query, signal = null) => page(`${prefix}/silences/preview?${query}`, "#hits", signal);
   function showPreview(fresh) {
     previewed = matcherQuery(form);
     hits.replaceChildren(...one("#hits", fresh).childNodes);
@@ -156,6 +160,22 @@ function dressSilenceForm(form) {
       stopWaiting();
     }
   }
+  refreshSilenceForm = async (fresh, force, signal) => {
+    const other = one("#silence", fresh);
+    if (form.dataset.id && other && other.dataset.version !== form.dataset.version) {
+      // The page returns with the user's changes from the draft.
+      if (force) location.reload();
+      return true;
+    }
+    const query = matcherQuery(form);
+    const preview = await loadPreview(query, signal);
+    // A change of the matchers, and saving, bring their own preview.
+    if (query !== matcherQuery(form) || must.inert || draft.matchers || send.ariaBusy) return false;
+    if (!force && query === previewed)
+      return one("[data-count]", preview).dataset.seen !== one("[data-count]", hits).dataset.seen;
+    showPreview(preview);
+    return false;
+  };
   let rebuilding = Promise.resolve();
   let timer;
   must.addEventListener("input", () => {
@@ -200,7 +220,16 @@ function dressSilenceForm(form) {
       draft.attempts[fields] ??= {};
       return draft.attempts[fields];
     });
-    for (const attempt of attempts) await savedBy(attempt);
+    let isAnew = false;
+    for (const attempt of attempts) {
+      if (!(await savedBy(attempt)) || !(await isSuperseded(attempt))) continue;
+      Object.assign(attempt, { id: null, body: null });
+      draft.keep();
+      isAnew = true;
+    }
+    // An edit has its version, which says whether the user has seen the change.
+    if (isAnew && !form.dataset.id)
+      throw new Error("The silence that this form saved has ended or changed since. Submit again to create a new one");
     if (attempts.every(({ id }) => id)) return attempts.map(({ id }) => id);
     const { id, version } = form.dataset;
     const stored = id ? await current({ ...JSON.parse(version), id }) : null;
