@@ -41,7 +41,7 @@ pub(crate) struct Count {
     /// The start of the count which that end stopped, in case the end is revoked.
     pub(crate) ended_since: Option<Timestamp>,
     pub(crate) group: Option<GroupStart>,
-    /// When a time interval last passed the count on to this receiver from another one.
+    /// When a time interval last passed the count on from one route to another.
     pub(crate) passed_at: Option<Timestamp>,
 }
 

@@ -65,7 +65,15 @@ fn count_to_pass(
     (ended, begun): (&Route, &Route),
 ) -> Option<Count> {
     let start = |route: &Route| records.count(&route.receiver, entry.nflog_hash)?.since;
-    let since = start(ended).filter(|_| start(begun).is_none() && !entry.alert.is_resolved(now))?;
+    let since = start(ended).filter(|_| !entry.alert.is_resolved(now))?;
+    let since = if ended.receiver == begun.receiver {
+        // The routes share the count, so only the log entries of another group are missing. That
+        // group flushes within its interval, which keeps the search short while the count runs.
+        let has_two_groups = group_key(ended, entry) != group_key(begun, entry);
+        has_two_groups.then(|| since.max(now - begun.group_interval - MINUTE))?
+    } else {
+        start(begun).is_none().then_some(since)?
+    };
     let is_active = |route, at| config.muted_by(route, at).is_empty();
     if !config.extensions().steps.are_alike(&ended.receiver, &begun.receiver, &entry.alert.labels) {
         return None;
@@ -78,5 +86,6 @@ fn count_to_pass(
     let change = earlier.find(|at| is_active(ended, *at) || !is_active(begun, *at))?;
     let is_seamless = change < this_minute && is_active(ended, change) && !is_active(begun, change);
     let count = records.count(&ended.receiver, entry.nflog_hash).filter(|_| is_seamless)?;
-    Some(Count { passed_at: Some(change + MINUTE), ..count })
+    let passed_at = Some(change + MINUTE);
+    (count.passed_at < passed_at).then_some(Count { passed_at, ..count })
 }

@@ -15,6 +15,8 @@ config:
     - {matchers: [shift=twins], receiver: night, mute_time_intervals: [office]}
     - {matchers: [shift=apart], receiver: night, mute_time_intervals: [office], continue: true}
     - {matchers: [shift=~apart], receiver: day, active_time_intervals: [office]}
+    - {matchers: [shift=shared], receiver: day, active_time_intervals: [office], continue: true}
+    - {matchers: [shift=~shared], receiver: day, mute_time_intervals: [office]}
     - {matchers: [shift=gap], receiver: day, active_time_intervals: [office], continue: true}
     - {matchers: [shift=gap], receiver: night, active_time_intervals: [evening]}
     - {matchers: [shift=unlike], receiver: day, active_time_intervals: [office], continue: true}
@@ -118,6 +120,25 @@ fn a_timer_continues_on_the_route_that_takes_over_with_the_same_steps() {
             ));
             assert_eq!(code, 0, "{shift} from {hour}:{start}: {out}");
         }
+    }
+}
+
+#[test]
+fn two_routes_to_one_receiver_repeat_no_step() {
+    for (members, hour) in [(1, 17), (3, 8)] {
+        let (code, out) = run(&format!(
+            "
+- begins: 2026-01-05T{hour:02}:36:00Z
+  members: {members}
+  events: [{{post: {{alertname: A, shift: shared}}}}]
+  expect:
+  - {{receiver: day, firing: A, times: 2}}
+  - {{between: [15m30s, 15m31s], receiver: second, firing: A}}
+  - {{between: [30m30s, 30m32s], receiver: lead, firing: A}}
+  until: 2h
+"
+        ));
+        assert_eq!(code, 0, "from {hour}:36: {out}");
     }
 }
 
