@@ -4,7 +4,7 @@ use std::path::Path;
 
 use campana_core::{
     config::Config,
-    history::{EventKind, RecordedHistory, Text},
+    history::{EventKind, GapCause, RecordedHistory, Text},
     simulation::past::read_recorded_config,
     time::{Timestamp, rfc3339::utc_millis, zone::LocalZone},
     view::noise::{Clock, Report, needed_since},
@@ -52,7 +52,14 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
     let report =
         Report::of_members(&histories, (since, until), &Clock::Zone(zone), config.as_ref());
     if !report.is_covered() {
-        return Err("history has no record of this period; use an earlier --since".to_owned());
+        let cause = latest.gaps(since, until).last().map(|gap| gap.cause);
+        let fix = match cause {
+            Some(GapCause::BeforeFirst | GapCause::Deleted) => {
+                "it begins later, so use a later --until"
+            }
+            _ => "use an earlier --since",
+        };
+        return Err(format!("history has no record of this period; {fix}"));
     }
     print(&match session.output_format() {
         _ if session.switch("csv") => report.csv(),

@@ -82,5 +82,5 @@ fn the_report_lists_noisy_alerts_and_unused_routes_and_silences() {
     assert!(text.contains("Note: the change is unknown") && text.contains("=1+1\\n"), "{text}");
     let Output { code, err, .. } =
         ctl(directory.path(), &["report", &history, "--since=3d", "--until=2d"]);
-    assert!(code == 1 && err.contains("history has no record of this period"), "{err}");
+    assert!(code == 1 && err.contains("no record of this period; it begins later"), "{err}");
 }
