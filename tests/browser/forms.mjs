@@ -37,6 +37,9 @@ const FORMS = {
       sends: /^POST \/acknowledge.*&escalate=now$/,
     },
   ],
+  "acknowledge/receiver.rs": [
+    { form: "form:has(#page-to)", path: LIST, reach: follow("a.escalate"), sends: /^GET \/acknowledge\?.*&to=$/ },
+  ],
   "alerts.rs": [
     { form: "#search", path: LIST, sends: /^GET \/\?(?!.*open=)/ },
     { form: "#chosen", path: LIST },

@@ -136,13 +136,13 @@ export const responder = {
     await tap("Escalate now to everyone");
     await page.locator(".holder:has-text('everyone')").waitFor();
     assert.equal(await page.locator("button.escalate").count(), 0, "no step is left");
-    await page.getByLabel("Page somebody else").selectOption("db-duty");
+    await page.getByLabel("Page somebody else").selectOption("shop-duty");
     await page.getByRole("button", { name: "Choose" }).click();
     await page.locator("button.escalate").waitFor();
     await inspect(page);
     await shoot(page, world, "other-team");
     await tap(/^Escalate now to \w+ \(on call\)$/);
-    await see(page, "Escalated to db-duty by gus");
+    await see(page, "Escalated to shop-duty by gus");
     assert.deepEqual([await listed("acknowledged"), await listed("unacknowledged")], [0, 1]);
     await close();
   },

@@ -69,8 +69,14 @@ const versionOf = (row) => row.dataset.alerts ?? row.dataset.silence;
 const lacksAlerts = (row) => one("[data-more]", row) && !one("[data-alert]", row);
 
 // Fetches a row with the alerts that its page has left out. Returns nothing if the row is gone.
-const loadRow = async (row, signal) =>
-  rowsOf(await page(one("[data-more]", row).getAttribute("href"), "#main", signal)).get(row.dataset.key);
+async function loadRow(row, signal) {
+  const more = one("[data-more]", row);
+  const own = await page(more.getAttribute("href"), "#main", signal);
+  const whole = rowsOf(own).get(row.dataset.key);
+  // The link stays if the alerts have further pages.
+  if (whole && one("[rel=next]", own)) one(".inner", whole).lastChild.before(more.parentElement.cloneNode(true));
+  return whole;
+}
 
 // Fetches this page, with the alerts of the expanded rows.
 async function load(signal) {
