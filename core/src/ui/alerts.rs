@@ -52,7 +52,7 @@ pub(crate) const PAGE_GROUPS_MAX: usize = 30;
 const PAGE_BYTES_MAX: usize = 150_000;
 
 /// The part of [`PAGE_BYTES_MAX`] that stays free for the layout around the rows.
-const LAYOUT_BYTES: usize = 7_400;
+const LAYOUT_BYTES: usize = 8_400;
 
 /// Maximum alerts of a collapsed group on a page with several groups.
 pub(crate) const PAGE_GROUP_ALERTS_MAX: usize = 10;

@@ -1,8 +1,8 @@
 //! Removes the comments and the layout of the style sheet and the script at compile time. They are
 //! a quarter of the bytes that a first visit loads.
 
-/// Returns a constant text without its indentation, comment lines and needless line breaks. No
-/// string in the text may span lines.
+/// Returns a constant text without its indentation, comment lines, and needless line breaks and
+/// spaces. No string in the text may span lines.
 macro_rules! compact {
     ($source:expr) => {{
         const SOURCE: &[u8] = $source.as_bytes();
@@ -32,8 +32,17 @@ pub(super) const fn to_array<const N: usize>(mut source: &[u8]) -> ([u8; N], usi
             [.., b'{' | b'}' | b'(' | b';' | b','] if find(code, b"//").is_none() => code,
             _ => line.trim_ascii_start(),
         };
-        out.split_at_mut(length).1.split_at_mut(kept.len()).0.copy_from_slice(kept);
-        length += kept.len();
+        let (mut unread, mut previous, mut may_be_literal) = (kept, b'\n', false);
+        while let [byte, rest @ ..] = unread {
+            // From here on, the line may be a string, a regular expression or a comment.
+            may_be_literal |= matches!(*byte, b'"' | b'\'' | b'`' | b'/');
+            let is_beside_separator = matches!(previous, b':' | b',') || matches!(rest, [b'{', ..]);
+            if *byte != b' ' || may_be_literal || !is_beside_separator {
+                out[length] = *byte;
+                length += 1;
+            }
+            (unread, previous) = (rest, *byte);
+        }
     }
     assert!(source.is_empty(), "the formatter ends every file with a line break");
     (out, length)
@@ -58,6 +67,12 @@ mod tests {
         let text = compact!(
             "// a\nif (b) {\n  /* c */\n\n  /* d */ é(); /* e */\n  f(); // g;\n} else\n  h;\n"
         );
-        assert_eq!(text, "if (b) {/* d */ é(); /* e */\nf(); // g;\n} else\nh;");
+        assert_eq!(text, "if (b){/* d */ é(); /* e */\nf(); // g;\n} else\nh;");
+    }
+
+    #[test]
+    fn spaces_beside_separators_stay_in_literals() {
+        let text = compact!("a :b {\n  c: d, e f;\n  g(h, \"i: j, {\");\n  k(l, /m, n/);\n}\n");
+        assert_eq!(text, "a :b{c:d,e f;g(h,\"i: j, {\");k(l,/m, n/);}");
     }
 }
