@@ -113,7 +113,6 @@ fn pages() -> Vec<Page> {
         "history",
         "integrations",
         "loading",
-        "older-versions",
         "on-call",
         "replies",
         "storage",
