@@ -5,7 +5,7 @@ use std::time::Duration;
 use campana_core::time::{Instant, Now, Timestamp};
 
 /// Where the monotonic clock begins; not zero, so that nothing relies on that.
-pub(crate) const START: Instant = Instant::from_nanos(1_000_000_000_000);
+pub const START: Instant = Instant::from_nanos(1_000_000_000_000);
 /// The wall time at the start of a simulation: 2026-01-05T09:00:00Z, a Monday.
 const WALL_START: Timestamp = Timestamp::from_parts(1_767_603_600, 0);
 
@@ -28,7 +28,8 @@ impl Clock {
         Self { offset_ns: ns, ..Self::default() }
     }
 
-    pub(crate) fn now(self, at: Instant) -> Now {
+    /// Returns what the clocks show at a time of the world.
+    pub fn now(self, at: Instant) -> Now {
         let ns = at.as_nanos() as i64;
         let drift = i128::from(ns) * i128::from(self.drift_ppm) / 1_000_000;
         let wall = WALL_START.as_nanos() + ns + self.offset_ns + drift as i64;

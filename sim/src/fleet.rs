@@ -368,7 +368,7 @@ pub(crate) fn body(alerts: &[Posted<'_>]) -> String {
 }
 
 /// Returns whether a host took the alerts of a post. A 503 can mean that they are not durable yet.
-pub(crate) fn has_taken_alerts(response: &campana_core::api::Response) -> bool {
+pub fn has_taken_alerts(response: &campana_core::api::Response) -> bool {
     let is_taken = || String::from_utf8_lossy(&response.body).contains("the alerts were accepted");
     response.status == 200 || response.status == 503 && is_taken()
 }

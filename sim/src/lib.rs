@@ -20,50 +20,39 @@
 //! assert_eq!(world.receivers().received("pager").len(), 1);
 //! ```
 //!
-//! Random testing is one pipeline: [`generate`] turns a profile and a seed into a [`schedule`],
-//! [`play`] turns that into a [`run`], and [`check`] returns the violations of the invariants.
+//! The package `campana-sim-check` builds random testing on this, and has the program
+//! `campana-sim`.
 
-pub mod check;
 mod clock;
 mod disk;
-mod facts;
 pub mod fleet;
-pub mod generate;
 mod heap;
 mod host;
 mod installation;
 mod mail;
-pub mod model;
 mod network;
 mod notification;
-pub mod parallel;
-pub mod play;
 mod receivers;
 mod rng;
-pub mod rules;
-pub mod run;
 pub mod scenario;
-pub mod schedule;
+pub mod script;
 mod sender;
-pub mod shrink;
 mod streams;
-pub mod tamper;
 mod trace;
 mod world;
 
 pub use self::{
-    clock::Clock,
+    clock::{Clock, START},
     disk::Disk,
     fleet::Fleet,
-    generate::workload,
     heap::Heap,
     host::{HostId, HostSpec},
     installation::Installation,
     network::{Fault, FaultId, Link, Network, Verdict},
     notification::{Notification, Received},
-    receivers::{Behaviour, Carrier, Receivers, chat_settings, phone_settings},
+    receivers::{Behaviour, Carrier, Fate, Receivers, Request, chat_settings, phone_settings},
     rng::SimRng,
     sender::Sender,
     trace::Trace,
-    world::World,
+    world::{Submitted, World},
 };

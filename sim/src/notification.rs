@@ -47,7 +47,7 @@ impl Notification {
     /// Parses a webhook body. Missing fields are empty.
     pub fn read(received: &Received) -> Self {
         let body: Value = serde_json::from_slice(&received.body).unwrap_or(Value::Null);
-        let [firing, resolved] = labels(&body);
+        let [firing, resolved] = Self::alerts_in(&body);
         Self {
             at: received.at,
             from: received.from,
@@ -58,22 +58,22 @@ impl Notification {
             resolved,
         }
     }
-}
 
-/// Returns the firing and the resolved alerts of a webhook's body, as [`Notification`] has them.
-pub(crate) fn labels(body: &Value) -> [Vec<String>; 2] {
-    let mut firing = Vec::new();
-    let mut resolved = Vec::new();
-    for alert in body["alerts"].as_array().into_iter().flatten() {
-        let labels = &alert["labels"];
-        let name = format!("{}/{}", text(&labels["alertname"]), text(&labels["instance"]));
-        if alert["status"] == "firing" { firing.push(name) } else { resolved.push(name) }
+    /// Returns the firing and the resolved alerts of a webhook's body, as the fields have them.
+    pub fn alerts_in(body: &Value) -> [Vec<String>; 2] {
+        let mut firing = Vec::new();
+        let mut resolved = Vec::new();
+        for alert in body["alerts"].as_array().into_iter().flatten() {
+            let labels = &alert["labels"];
+            let name = format!("{}/{}", text(&labels["alertname"]), text(&labels["instance"]));
+            if alert["status"] == "firing" { firing.push(name) } else { resolved.push(name) }
+        }
+        firing.sort();
+        resolved.sort();
+        [firing, resolved]
     }
-    firing.sort();
-    resolved.sort();
-    [firing, resolved]
 }
 
-pub(crate) fn text(value: &Value) -> String {
+fn text(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
 }

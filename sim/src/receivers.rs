@@ -1,10 +1,10 @@
 //! Simulated receivers: servers by host name that record requests and respond as configured.
 
-mod attempts;
 mod behaviour;
 mod carrier;
 mod chat;
 mod phones;
+mod requests;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -13,16 +13,20 @@ use campana_core::{
     time::Instant,
 };
 
-use self::{attempts::AttemptLog, phones::Phones};
 pub use self::{
-    behaviour::Behaviour, carrier::Carrier, chat::chat_settings, phones::phone_settings,
+    behaviour::Behaviour,
+    carrier::Carrier,
+    chat::chat_settings,
+    phones::{Fate, phone_settings},
+    requests::Request,
 };
+use self::{phones::Phones, requests::RequestLog};
 use crate::{
     clock::START,
     host::HostId,
     mail::submit,
     notification::Received,
-    schedule::{Attempt, Responder, Schedule},
+    script::{Responder, Span, Webhook},
 };
 
 /// A receiver's reaction to a request.
@@ -45,7 +49,7 @@ pub struct Receivers {
     /// The behaviour of the phones' services for polls.
     poll_override: Option<Behaviour>,
     received: BTreeMap<String, Vec<Received>>,
-    attempt_log: AttemptLog,
+    request_log: RequestLog,
     phones: Phones,
     /// The SMS service at the host name `carrier`.
     pub carrier: Carrier,
@@ -95,46 +99,39 @@ impl Receivers {
     pub(crate) fn discard_requests(&mut self) {
         self.received.clear();
         self.carrier = Carrier::default();
-        self.attempt_log.clear();
+        self.request_log.clear();
     }
 
-    /// Lets a webhook of a schedule respond to the requests for a URL.
-    pub(crate) fn script(&mut self, url: String, responder: Responder) {
-        self.attempt_log.script(url, responder);
+    /// Lets a scripted webhook respond to the requests for a URL.
+    pub fn script(&mut self, url: String, responder: Responder) {
+        self.request_log.script(url, responder);
     }
 
-    /// Lets the phones lose messages, answer them and fail polls as a schedule says.
-    pub(crate) fn script_phones(&mut self, schedule: &Schedule) {
-        self.phones.webhooks.clone_from(&schedule.webhooks);
-        self.phones.poll_faults.clone_from(&schedule.poll_faults);
+    /// Lets the phones lose messages, answer them and fail polls as their scripts say.
+    pub fn script_phones(&mut self, webhooks: &[Webhook], poll_faults: &[Span]) {
+        self.phones.webhooks = webhooks.to_vec();
+        self.phones.poll_faults = poll_faults.to_vec();
     }
 
-    /// Returns the time and the webhook of each SMS that is the notice of an acknowledgement.
-    pub(crate) fn notices(&self) -> Vec<(f64, usize)> {
-        let all = self.received("phones").iter().filter_map(|it| {
-            let form = str::from_utf8(&it.body).ok().filter(|it| it.contains("+acknowledged+"))?;
-            let webhook = form.strip_prefix("To=%2B1555")?.get(..7)?.parse().ok()?;
-            Some((it.at.since(START).as_secs_f64(), webhook))
-        });
-        all.collect()
+    /// Returns the HTTP requests to all receivers in order, refused connections included.
+    pub fn requests(&self) -> &[Request] {
+        &self.request_log.requests
     }
 
-    /// Returns the requests for some URLs as attempts, in order. A URL's index is its webhook.
-    ///
-    /// # Panics
-    /// If a request has no alert, or one that is not in the schedule.
-    pub(crate) fn attempts(&self, schedule: &Schedule, urls: &[String]) -> Vec<Attempt> {
-        self.attempt_log.attempts(schedule, urls, &self.phones)
+    /// Returns the fate of the message in the request with an index, if a phone's service has
+    /// accepted one.
+    pub fn fate(&self, request: usize) -> Option<&Fate> {
+        self.phones.fates.get(&request)
     }
 
     /// Returns the index of the last HTTP request.
     pub(crate) fn last_request(&self) -> Option<usize> {
-        self.attempt_log.last_index()
+        self.request_log.last_index()
     }
 
     /// Records that the response to an HTTP request has reached its sender.
     pub(crate) fn mark_answered(&mut self, request: usize) {
-        self.attempt_log.mark_answered(request);
+        self.request_log.mark_answered(request);
     }
 
     pub(crate) fn take(&mut self, at: Instant, from: HostId, sent: &Exchange) -> Reaction {
@@ -147,7 +144,7 @@ impl Receivers {
                 .follow(second, sent)
                 .or_else(|| self.phones.accept_copy(index, member, sent))
         {
-            self.attempt_log.record(at, from, sent, &Behaviour::responds(200));
+            self.request_log.record(at, from, sent, &Behaviour::responds(200));
             let response = HttpResponse { status: 200, headers: Vec::new(), body: body.into() };
             return Reaction::After(Duration::ZERO, Ok(response));
         }
@@ -155,14 +152,14 @@ impl Receivers {
         let exchange = to_phone.as_ref().or(to_chat.as_ref()).unwrap_or(sent);
         let mut body = if to_chat.is_some() { "ok" } else { confirmation(exchange) }.to_owned();
         let name = host_name(exchange.url.expose());
-        let scripted = self.attempt_log.scripted(at, from, exchange);
+        let scripted = self.request_log.scripted(at, from, exchange);
         let fault = is_poll.then(|| self.phones.poll_fault(second)).flatten();
         let behaviour = scripted
             .or_else(|| Some(fault.as_ref()?.0.clone()))
             .or_else(|| self.poll_override.clone().filter(|_| is_poll));
         let behaviour =
             behaviour.unwrap_or_else(|| self.behaviour(from, name, &exchange.body, 200));
-        self.attempt_log.record(at, from, exchange, &behaviour);
+        self.request_log.record(at, from, exchange, &behaviour);
         match (fault, behaviour.response().is_success()) {
             (Some((_, text)), _) => body = text.into(),
             (_, true) if is_poll => body = self.phones.follow(second, sent).unwrap_or_default(),

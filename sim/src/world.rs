@@ -50,7 +50,7 @@ pub struct World {
 
 /// A request to a host.
 #[derive(Debug)]
-pub(crate) enum Submitted {
+pub enum Submitted {
     /// The response needed no call to the node.
     Done(Option<Response>),
     /// A call, with the method, the target and the `Content-Length` of its request.
@@ -233,7 +233,7 @@ impl World {
     }
 
     /// Sends a request to a host without advancing time. Fails if the host is down.
-    pub(crate) fn submit(
+    pub fn submit(
         &mut self,
         id: HostId,
         method: &str,
@@ -282,7 +282,7 @@ impl World {
     }
 
     /// Takes the response to a request, if it has arrived.
-    pub(crate) fn response(&mut self, submitted: &mut Submitted) -> Option<Response> {
+    pub fn response(&mut self, submitted: &mut Submitted) -> Option<Response> {
         let (host, call, [method, target, length]) = match submitted {
             Submitted::Done(response) => return response.take(),
             Submitted::Request(id, call, head) => (self.host_mut(*id), call, head),

@@ -15,8 +15,9 @@ use std::{
 };
 
 use campana_core::time::{Stamp, Timestamp, rfc3339::write_millis};
-use campana_sim::{
-    SimRng, model,
+use campana_sim::SimRng;
+use campana_sim_check::{
+    model,
     schedule::{
         Alert, Attempt, Config, Ending, Event, Fault, Outage, OutageKind, Responder, Response,
         Schedule, Selector, Sender, Settings, Silence, Span, Webhook,

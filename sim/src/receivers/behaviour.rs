@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::schedule::Response;
+use crate::script::Response;
 
 /// How a receiver treats requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ impl Behaviour {
         Self::Responds { status, headers: Vec::new(), after: Duration::ZERO }
     }
 
-    /// Returns the same behaviour in the terms of a schedule.
+    /// Returns the same behaviour in the terms of a script.
     pub(crate) fn response(&self) -> Response {
         match self {
             Self::Hangs => Response::Hang,

@@ -1,4 +1,4 @@
-//! The services behind the phones of a schedule: Pushover, whose messages ring until they are
+//! The services behind the scripted phones: Pushover, whose messages ring until they are
 //! canceled, Twilio, whose calls get the busy tone during another one, and Slack. Their messages
 //! become the requests of webhooks.
 
@@ -9,10 +9,7 @@ use std::collections::BTreeMap;
 use campana_core::client::{Exchange, Secret};
 use serde_json::{Value, json};
 
-use crate::{
-    rules,
-    schedule::{Form, Medium, Span, Webhook},
-};
+use crate::script::{CALL_LENGTH, Form, Medium, RINGING_TIME, Span, Webhook};
 
 /// The text of every message: the status, the reason, whether it is a summary, the alerts and the
 /// reply code.
@@ -25,15 +22,17 @@ const SLACK: &str = "https://slack.com/api/";
 
 /// What a service has done with a message after it has accepted it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Fate {
+pub struct Fate {
     /// Until when a message rings or a call lasts; `None` if it never did.
-    pub(super) rings_until: Option<f64>,
-    pub(super) is_lost: bool,
+    pub rings_until: Option<f64>,
+    /// Whether the message gets a failed receipt.
+    pub is_lost: bool,
     /// When the receipt of a lost SMS is final.
     fails_at: f64,
-    /// The request that posted the chat message, and the one with the copy in its thread.
-    pub(super) thread: Option<usize>,
-    pub(super) copy: Option<usize>,
+    /// The request that posted the chat message.
+    pub thread: Option<usize>,
+    /// The request with the copy in its thread.
+    pub copy: Option<usize>,
     answers: Vec<(f64, Form)>,
     tag: String,
     code: String,
@@ -45,7 +44,7 @@ pub(super) struct Fate {
 
 impl Fate {
     /// Returns the answers in order. A canceled message has no button.
-    pub(super) fn answers(&self) -> impl Iterator<Item = (f64, Form)> {
+    pub fn answers(&self) -> impl Iterator<Item = (f64, Form)> {
         self.answers.iter().copied().filter(|it| self.rings_until.is_none_or(|at| it.0 < at))
     }
 }
@@ -166,8 +165,8 @@ impl Phones {
         } else if parameter(sent, "Twiml").is_some() {
             let busy_until = self.busy_until.entry(webhook).or_default();
             if *busy_until <= at {
-                let length = phone.and_then(|it| it.call_length).unwrap_or(rules::CALL_LENGTH);
-                let ringing_time = fails_after.unwrap_or(rules::RINGING_TIME);
+                let length = phone.and_then(|it| it.call_length).unwrap_or(CALL_LENGTH);
+                let ringing_time = fails_after.unwrap_or(RINGING_TIME);
                 *busy_until = at + if is_lost { ringing_time } else { length };
                 fate.rings_until = Some(*busy_until);
             }

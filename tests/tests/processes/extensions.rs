@@ -118,7 +118,7 @@ fn history_commands_know_the_on_call_features() {
     let home = directory.path();
     let sample = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../sim/tests/simulator/history/on-call-sample.campana"
+        "/../sim/check/tests/simulator/history/on-call-sample.campana"
     );
     fs::copy(sample, home.join("sample")).expect("the directory is writable");
     let run = |line: &str| {

@@ -29,6 +29,7 @@ fn is_product(source: &Source) -> bool {
         "runtime-std/src/",
         "runtime-std/ctl/",
         "runtime-std/host/",
+        "sim/check/src/",
         "sim/src/",
     ];
     source.core_path().is_some()

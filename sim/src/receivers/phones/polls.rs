@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{Phones, is_scheduled, parameter};
 use crate::{
     Behaviour,
-    schedule::{BEGINS_AT, Form},
+    script::{BEGINS_AT, Form},
 };
 
 /// Fewer messages than a client asks for, so that an inbox has several pages.
