@@ -181,7 +181,7 @@ impl AcknowledgementDraft {
             return Err(AcknowledgementError::Duration(settings.max_duration));
         }
         let (mut hashes, mut covers_until) = (Vec::new(), now);
-        for entry in alerts.filter(|it| self.selects(it, now)) {
+        for entry in alerts.filter(|entry| self.selects(entry, now)) {
             hashes.push(entry.nflog_hash);
             // The sender's clock may be ahead.
             covers_until = covers_until.max(entry.alert.starts_at.at);

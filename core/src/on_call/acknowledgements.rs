@@ -28,23 +28,20 @@ pub struct Acknowledgements {
 impl Acknowledgements {
     /// Adds a record; one of another kind is ignored.
     pub(super) fn insert(&mut self, id: &Id, content: &Content) {
-        match (id, content) {
-            (Id::AcknowledgedFiring(hash, id), Content::AcknowledgedFiring(end)) => {
-                self.ends.put((id.clone(), *hash), *end, |_, _| true);
-            }
-            (_, Content::Acknowledgement(new)) => {
-                // Members that read the same reply may know different alerts.
-                if self.by_id.get(&new.id).is_none_or(|old| old.alerts != new.alerts) {
-                    self.remove(id);
-                    for &hash in &*new.alerts {
-                        let mut ids = self.by_alert.get(&hash).cloned().unwrap_or_default();
-                        ids.push(new.id.clone());
-                        self.by_alert.put(hash, ids, |_, _| true);
-                    }
+        if let (Id::AcknowledgedFiring(hash, id), Content::AcknowledgedFiring(end)) = (id, content)
+        {
+            self.ends.put((id.clone(), *hash), *end, |_, _| true);
+        } else if let Content::Acknowledgement(new) = content {
+            // Members that read the same reply may know different alerts.
+            if self.by_id.get(&new.id).is_none_or(|old| old.alerts != new.alerts) {
+                self.remove(id);
+                for &hash in &*new.alerts {
+                    let mut ids = self.by_alert.get(&hash).cloned().unwrap_or_default();
+                    ids.push(new.id.clone());
+                    self.by_alert.put(hash, ids, |_, _| true);
                 }
-                self.by_id.put(new.id.clone(), new.clone(), |_, _| true);
             }
-            _ => {}
+            self.by_id.put(new.id.clone(), new.clone(), |_, _| true);
         }
     }
 
@@ -57,7 +54,7 @@ impl Acknowledgements {
         {
             for &hash in &*removed.alerts {
                 let mut ids = self.by_alert.remove(&hash).unwrap_or_default();
-                ids.retain(|it| it != id);
+                ids.retain(|listed| listed != id);
                 if !ids.is_empty() {
                     self.by_alert.put(hash, ids, |_, _| true);
                 }
@@ -78,7 +75,7 @@ impl Acknowledgements {
 
     /// Returns all acknowledgements, active or not, in the order of their IDs.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Acknowledgement>> {
-        self.by_id.iter().map(|(_, it)| it)
+        self.by_id.iter().map(|(_, acknowledgement)| acknowledgement)
     }
 
     /// Returns whether an acknowledgement has not expired, and one of its alerts has not resolved.
@@ -89,13 +86,8 @@ impl Acknowledgements {
 
     /// Returns the active acknowledgement of an alert; of several, the one that ends last. `hash`
     /// is the alert's hash in the notification log.
-    pub fn active(
-        &self,
-        hash: u64,
-        _alert: &Alert,
-        now: Timestamp,
-    ) -> Option<&Arc<Acknowledgement>> {
-        self.all_active(hash, now).max_by_key(|it| it.ends_at)
+    pub fn active(&self, hash: u64, now: Timestamp) -> Option<&Arc<Acknowledgement>> {
+        self.all_active(hash, now).max_by_key(|acknowledgement| acknowledgement.ends_at)
     }
 
     /// Returns whether an alert has an active acknowledgement.
@@ -109,12 +101,14 @@ impl Acknowledgements {
         hash: u64,
         now: Timestamp,
     ) -> impl Iterator<Item = &Arc<Acknowledgement>> {
-        self.naming(hash).filter(move |it| now < it.ends_at && self.resolved_at(it, hash).is_none())
+        self.naming(hash).filter(move |acknowledgement| {
+            now < acknowledgement.ends_at && self.resolved_at(acknowledgement, hash).is_none()
+        })
     }
 
     /// Returns when the last acknowledgement of an alert ends or has ended. A new firing ends one.
     pub(crate) fn last_end(&self, hash: u64, now: Timestamp) -> Option<Timestamp> {
-        self.periods(hash, now).map(|it| it.1).max()
+        self.periods(hash, now).map(|(_, ends_at)| ends_at).max()
     }
 
     /// Returns the start and the end of each acknowledgement of an alert.
@@ -123,10 +117,11 @@ impl Acknowledgements {
         hash: u64,
         now: Timestamp,
     ) -> impl Iterator<Item = (Timestamp, Timestamp)> {
-        self.naming(hash).map(move |it| {
-            let ended_at = self.resolved_at(it, hash);
+        self.naming(hash).map(move |acknowledgement| {
+            let Acknowledgement { starts_at, ends_at, .. } = **acknowledgement;
+            let resolved_at = self.resolved_at(acknowledgement, hash);
             // A faster clock of a peer or a sender must not prolong an acknowledgement.
-            (it.starts_at, ended_at.map_or(it.ends_at, |at| at.min(now).min(it.ends_at)))
+            (starts_at, resolved_at.map_or(ends_at, |at| at.min(now).min(ends_at)))
         })
     }
 
@@ -142,14 +137,21 @@ impl Acknowledgements {
     ) -> impl Iterator<Item = &'a Arc<Acknowledgement>> + use<'a> {
         let (start, posted_at) = (firing::start(alert), alert.updated_at);
         let (has_resolved, ends_at) = (firing::is_posted_resolved(alert), alert.ends_at.at);
-        self.naming(hash).filter(move |it| match self.end(it, hash).filter(|it| it.holds()) {
-            Some(end) => end.at > posted_at || has_resolved && end.at >= ends_at,
-            None => it.ends_at >= start,
+        self.naming(hash).filter(move |acknowledgement| {
+            match self.holding_end(acknowledgement, hash) {
+                Some(end) => end.at > posted_at || has_resolved && end.at >= ends_at,
+                None => acknowledgement.ends_at >= start,
+            }
         })
     }
 
     fn resolved_at(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<Timestamp> {
-        self.end(acknowledgement, hash).filter(|it| it.holds()).map(|it| it.seen_at)
+        self.holding_end(acknowledgement, hash).map(|end| end.seen_at)
+    }
+
+    /// Returns the end of an acknowledged firing, unless it was revoked.
+    fn holding_end(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<End> {
+        self.end(acknowledgement, hash).filter(|end| end.holds())
     }
 
     pub(crate) fn end(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<End> {
@@ -158,9 +160,13 @@ impl Acknowledgements {
 
     /// Returns the alerts that an acknowledgement lists, or for which its ID has an end.
     pub(crate) fn alerts_of(&self, id: &Arc<str>) -> impl Iterator<Item = u64> {
-        let ended = self.ends.iter_from(&(id.clone(), 0)).take_while(move |it| it.0.0 == *id);
-        let listed = self.get(id).into_iter().flat_map(|it| it.alerts.iter().copied());
-        ended.map(|it| it.0.1).chain(listed)
+        let ended =
+            self.ends.iter_from(&(id.clone(), 0)).take_while(move |((owner, _), _)| owner == id);
+        let listed = self
+            .get(id)
+            .into_iter()
+            .flat_map(|acknowledgement| acknowledgement.alerts.iter().copied());
+        ended.map(|((_, hash), _)| *hash).chain(listed)
     }
 
     /// As [`end`](Self::end), also for an acknowledgement that a reply has yet to create.

@@ -47,7 +47,7 @@ impl<'a> Roster<'a> {
             line(text);
         }
         for shift in self.shifts(schedule, now..now + CALENDAR_HORIZON) {
-            let person = shift.person.filter(|it| only.is_none_or(|only| **it == *only));
+            let person = shift.person.filter(|person| only.is_none_or(|only| **person == *only));
             let (start, end) = (utc(shift.starts_at), utc(shift.ends_at));
             // An event must last for at least a second.
             let Some(person) = person.filter(|_| start != end) else { continue };

@@ -54,7 +54,7 @@ impl<'a> Roster<'a> {
                 if target.next { self.next(schedule, at) } else { self.on_call(schedule, at) };
             if person.is_some() {
                 let replacement = self.active_override(schedule, at).filter(|_| !target.next);
-                duty.override_by = replacement.map(|it| it.created_by.clone());
+                duty.override_by = replacement.map(|replacement| replacement.created_by.clone());
                 duty.person = person.cloned();
                 break;
             }
@@ -71,7 +71,7 @@ impl<'a> Roster<'a> {
         firing: Range<Timestamp>,
     ) -> Option<Duty> {
         let at = firing.end;
-        match on_call.find(|it| self.selected(it, at).any(|it| **it == *channel)) {
+        match on_call.find(|receiver| self.selects(receiver, channel, at)) {
             Some(receiver) => Some(Duty {
                 since: self.selected_since(receiver, channel, firing),
                 ..self.paged_by(receiver, at)

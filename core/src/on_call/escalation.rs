@@ -7,7 +7,11 @@
 mod by_hand;
 
 use alloc::{sync::Arc, vec::Vec};
-use core::{cmp::Reverse, ops::Range, time::Duration};
+use core::{
+    cmp::{Reverse, max_by_key},
+    ops::Range,
+    time::Duration,
+};
 
 use super::{
     Duty, Escalation, OnCallStore, Roster, Schedules, StepTable, settings::EscalationStep,
@@ -65,6 +69,14 @@ pub(crate) struct MovedStart {
     pub(crate) alert: u64,
 }
 
+impl GroupStart {
+    /// Orders two members' records: that for the newer start of the alert wins, and then the one
+    /// whose steps are due first.
+    fn rank(self) -> impl Ord {
+        (self.own, Reverse(self.since), self.moved.map(Reverse))
+    }
+}
+
 impl Count {
     /// Returns the count of an alert that was muted `at` a time.
     pub(crate) const fn muted(self, at: Timestamp) -> Self {
@@ -73,18 +85,24 @@ impl Count {
 
     /// Returns the count that starts `at` a time.
     pub(crate) fn started(self, at: Timestamp) -> Self {
-        let end = self.end.filter(|it| it.holds());
-        Self { since: Some(end.map_or(at, |it| at.max(next(it.at)))), ..self }
+        let end = self.end.filter(|end| end.holds());
+        Self { since: Some(end.map_or(at, |end| at.max(next(end.at)))), ..self }
     }
 
     /// Returns the start for `per: group`, given the alert's `own`.
     pub(crate) fn group_start(self, own: Timestamp) -> Timestamp {
-        self.group.filter(|it| it.own >= own).map_or(own, |it| it.since.min(own))
+        self.current_group(own).map_or(own, |group| group.since.min(own))
     }
 
     /// Returns the manual escalation that the alert has taken over since its `own` start.
     pub(crate) fn inherited(self, own: Timestamp) -> Option<MovedStart> {
-        self.group.filter(|it| it.own >= own)?.moved
+        self.current_group(own)?.moved
+    }
+
+    /// Returns the start that the alert has taken from its group, unless its `own` is newer.
+    #[inline]
+    fn current_group(self, own: Timestamp) -> Option<GroupStart> {
+        self.group.filter(|group| group.own >= own)
     }
 
     /// Returns the start for an escalation, and the *origin* from which its steps count: that
@@ -100,7 +118,7 @@ impl Count {
             return (own, own - lead);
         }
         let since = self.group_start(own);
-        (since, self.inherited(own).map_or(since - lead, |it| it.to.min(since - lead)))
+        (since, self.inherited(own).map_or(since - lead, |moved| moved.to.min(since - lead)))
     }
 
     /// Returns the count after some evidence, if that changes it.
@@ -108,10 +126,18 @@ impl Count {
         let end = match (evidence, self.since) {
             // An end that holds is that of an earlier firing.
             (Evidence::Ended(_) | Evidence::Refired(..), Some(since)) => {
-                evidence.apply(self.end.filter(|it| !it.holds()), since, now)
+                evidence.apply(self.end.filter(|end| !end.holds()), since, now)
             }
-            _ => {
-                let end = self.end.filter(|it| now < it.seen_at + COUNT_RESUMES_WITHIN)?;
+            // Other evidence is about the last end, and can bring back the count that it stopped.
+            (Evidence::Ended(_) | Evidence::Refired(..), None)
+            | (
+                Evidence::Flapped(_)
+                | Evidence::FiresSince(_)
+                | Evidence::ResolutionSent(_)
+                | Evidence::Escalated,
+                _,
+            ) => {
+                let end = self.end.filter(|end| now < end.seen_at + COUNT_RESUMES_WITHIN)?;
                 evidence.apply(
                     Some(end),
                     self.ended_since.or(self.since).filter(|at| *at <= end.at)?,
@@ -126,8 +152,10 @@ impl Count {
         if end.holds() {
             self.ended_since = self.since.take_if(|at| *at <= end.at).or(self.ended_since);
             self.not_before = self.not_before.max(end.at);
-        } else if let Some(since) =
-            self.ended_since.take().filter(|_| self.end.is_some_and(|it| it.seen_at >= end.at))
+        } else if let Some(since) = self
+            .ended_since
+            .take()
+            .filter(|_| self.end.is_some_and(|known| known.seen_at >= end.at))
         {
             (self.since, self.not_before) = (Some(since), self.not_before.min(since));
         }
@@ -136,38 +164,43 @@ impl Count {
 
     /// Returns this count after a peer's, for a member that did not run during `downtime`.
     pub(super) fn merge(self, other: Self, now: Timestamp, downtime: &Range<Timestamp>) -> Self {
-        // An end far in the future would stop every count until then.
+        // 1. The end of a later firing applies on every member. One far in the future does not,
+        // because it would stop every count until then.
         let is_later =
-            |it: &End| other.end_rank() > self.end_rank() && it.at <= now + CLOCK_SKEW_MAX;
+            |end: &End| other.end_rank() > self.end_rank() && end.at <= now + CLOCK_SKEW_MAX;
         let mut own = other.end.filter(is_later).map_or(self, |end| self.with_end(end));
-        if downtime.contains(&other.not_before) && own.since.is_some_and(|at| at < other.not_before)
-        {
+
+        // 2. The peer's mute applies only if this member was down, and so could not see it.
+        let has_missed_mute = downtime.contains(&other.not_before)
+            && own.since.is_some_and(|since| since < other.not_before);
+        if has_missed_mute {
             own = own.muted(other.not_before);
         }
+
+        // 3. The earlier start wins, so that no member delays a step.
         if own.adopts(other) {
             own.since = other.since;
         }
-        // Members that count alike agree on the rest, so that they keep the same record.
+
+        // 4. Members that count alike agree on the rest, so that they keep the same record.
         if (own.since, own.end) == (other.since, other.end) {
             own.not_before = own.not_before.max(other.not_before);
             own.ended_since = own.ended_since.max(other.ended_since);
             own.passed_at = own.passed_at.max(other.passed_at);
-            own.group = core::cmp::max_by_key(own.group, other.group, |it| {
-                it.map(|it| (it.own, Reverse(it.since), it.moved.map(Reverse)))
-            });
+            own.group = max_by_key(own.group, other.group, |group| group.map(GroupStart::rank));
         }
         own
     }
 
     /// Orders the ends of two counts: that of the later firing wins.
     pub(super) fn end_rank(self) -> impl Ord {
-        self.end.map(|it| (it.at, it.rank()))
+        self.end.map(|end| (end.at, end.rank()))
     }
 
     /// Returns whether a member with this count takes the start of a peer's.
     pub(super) fn adopts(self, other: Self) -> bool {
         let is_current =
-            |at| at >= self.not_before && self.end.is_none_or(|it| !it.holds() || at > it.at);
+            |at| at >= self.not_before && self.end.is_none_or(|end| !end.holds() || at > end.at);
         other.since.is_some_and(|at| is_current(at) && self.since.is_none_or(|own| at < own))
     }
 }
@@ -227,7 +260,7 @@ impl Recipient<'_> {
         if *step.receiver == *self.name {
             return (!step.is_first()).then_some(step.due_at);
         }
-        let (_, since) = self.duties.iter().find(|it| *it.0 == step.receiver)?;
+        let (_, since) = self.duties.iter().find(|(on_call, _)| **on_call == step.receiver)?;
         Some(step.due_at).max(*since)
     }
 }
@@ -264,7 +297,7 @@ impl<'a> Schedule<'a> {
         source: &'a str,
         alert: &'a Alert,
     ) -> impl Iterator<Item = &'a EscalationStep> + use<'a> {
-        self.escalations.matching(source, &alert.labels).flat_map(|it| &it.steps)
+        self.escalations.matching(source, &alert.labels).flat_map(|escalation| &escalation.steps)
     }
 
     /// Returns the [counted steps](Self::counted_steps) of an alert, and those of its responders.
@@ -296,24 +329,25 @@ impl<'a> Schedule<'a> {
         for escalation in all {
             let (since, origin) = count.start_and_origin(escalation, own, lead);
             steps.reserve_exact(escalation.steps.len() + usize::from(is_on_call));
-            for it in &escalation.steps {
-                let mut step = DueStep::new(&it.receiver, since, it.after);
-                step.due_at = origin + it.after;
+            for configured in &escalation.steps {
+                let mut step = DueStep::new(&configured.receiver, since, configured.after);
+                step.due_at = origin + configured.after;
                 match escalation.repeat {
                     Some(period) => steps.extend(self.rounds(step, period)),
                     None => steps.push(step),
                 }
             }
         }
-        if manual.len() > 0 {
+        if !manual.is_empty() {
             steps.retain(|step| !self.is_skipped(hash, (count, own), step));
         }
         // A start by a faster clock must not delay the first notification at all.
         let since = if since > self.now { Timestamp::EPOCH } else { since };
         // A late page for the last firing may have shown this one before a flush counted it.
         let began = count.not_before.max(firing::start(alert)).min(since);
-        for step in steps.iter_mut().filter(|it| it.due_at <= self.now) {
-            step.due_at = match manual.since(hash, own).any(|it| it.0.passes(step.position)) {
+        for step in steps.iter_mut().filter(|step| step.due_at <= self.now) {
+            let is_passed = manual.since(hash, own).any(|(moved, _)| moved.passes(step.position));
+            step.due_at = match is_passed {
                 // Its receiver is not paged again if it has got this firing.
                 true => began,
                 // What a receiver got before the alert's own count is no step of its group's count.
@@ -340,9 +374,9 @@ impl<'a> Schedule<'a> {
         alert: &Alert,
     ) -> Option<DueStep> {
         self.schedules.target(source)?;
-        let end = self.records.count(source, hash).and_then(|it| it.end);
+        let end = self.records.count(source, hash).and_then(|count| count.end);
         let step = DueStep::new(source, self.start(hash, Timestamp::EPOCH), Duration::ZERO);
-        let is_over = end.is_some_and(|it| it.holds() && alert.updated_at < it.at);
+        let is_over = end.is_some_and(|end| end.holds() && alert.updated_at < end.at);
         (!is_over).then_some(DueStep { since: self.now, ..step })
     }
 
@@ -351,7 +385,7 @@ impl<'a> Schedule<'a> {
     pub(crate) fn start(&self, hash: u64, since: Timestamp) -> Timestamp {
         // A peer with a faster clock must not delay the steps without limit.
         let since = since.min(self.now + CLOCK_SKEW_MAX);
-        self.records.acknowledgements().last_end(hash, self.now).map_or(since, |it| it.max(since))
+        self.records.acknowledgements().last_end(hash, self.now).map_or(since, |end| end.max(since))
     }
 
     /// Returns the last round of a step that was due, if any, and the next.
@@ -375,8 +409,8 @@ impl<'a> Schedule<'a> {
         steps: &'s [DueStep],
         to: &Recipient<'_>,
     ) -> Option<(Timestamp, &'s DueStep)> {
-        let own = steps.iter().filter_map(|it| Some((to.due_at(it)?, it)));
-        own.filter(|it| it.0 <= self.now).max_by_key(|it| (it.0, it.1.due_at))
+        let own = steps.iter().filter_map(|step| Some((to.due_at(step)?, step)));
+        own.filter(|(at, _)| *at <= self.now).max_by_key(|(at, step)| (*at, step.due_at))
     }
 
     pub(crate) const fn roster(&self) -> Roster<'a> {
@@ -429,7 +463,7 @@ impl<'a> Schedule<'a> {
         if let Some(source) = source.filter(|_| !self.schedules.is_empty()) {
             let (roster, now) = (self.roster(), self.now);
             for receiver in self.on_call_receivers(source) {
-                if roster.selected(receiver, now).any(|it| **it == *name) {
+                if roster.selects(receiver, name, now) {
                     let since =
                         notified.and_then(|at| roster.selected_since(receiver, name, at..now));
                     duties.push((receiver, since));
@@ -442,5 +476,5 @@ impl<'a> Schedule<'a> {
 
 /// Returns whether an integration, whose last notification is `entry`, has received a step.
 pub(crate) fn is_delivered(entry: Option<&Notified>, hash: u64, due_at: Timestamp) -> bool {
-    entry.is_some_and(|it| it.fires(hash) && it.sent_at(hash) >= due_at)
+    entry.is_some_and(|entry| entry.fires(hash) && entry.sent_at(hash) >= due_at)
 }

@@ -125,7 +125,7 @@ impl Period {
     pub(crate) fn first_deadline(&self, configured_at: Timestamp) -> Timestamp {
         match self {
             Self::Schedule(schedule) => schedule.next_after(configured_at) + schedule.grace,
-            _ => configured_at + self.tolerance(),
+            Self::Switch | Self::Timeout(_) => configured_at + self.tolerance(),
         }
     }
 
@@ -133,7 +133,7 @@ impl Period {
     pub(crate) fn deadline_after(&self, beat: Timestamp) -> Timestamp {
         match self {
             Self::Schedule(schedule) => schedule.next_after(beat + EARLY_BEAT_MAX) + schedule.grace,
-            _ => beat + self.tolerance(),
+            Self::Switch | Self::Timeout(_) => beat + self.tolerance(),
         }
     }
 
@@ -143,7 +143,7 @@ impl Period {
             Self::Schedule(schedule) => {
                 deadline - schedule.grace - EARLY_BEAT_MAX - Duration::from_millis(1)
             }
-            _ => deadline - self.tolerance(),
+            Self::Switch | Self::Timeout(_) => deadline - self.tolerance(),
         }
     }
 }

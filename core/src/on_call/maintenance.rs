@@ -2,7 +2,7 @@
 //! configuration and the clock.
 
 use alloc::{collections::BTreeMap, format, sync::Arc, vec::Vec};
-use core::time::Duration;
+use core::{iter::successors, time::Duration};
 
 use super::{Heartbeats, heartbeat::ALERT_NAME};
 use crate::{
@@ -61,17 +61,20 @@ pub struct MaintenanceWindows {
 impl MaintenanceWindow {
     /// Returns whether the window mutes its alerts at a time.
     pub fn is_active(&self, intervals: &Intervals, at: Timestamp) -> bool {
-        self.is_scheduled(intervals, at)
-            || !self.grace.is_zero()
-                && core::iter::successors(Some(at - self.grace), |it| {
-                    self.next_edge(intervals, *it)
-                })
-                .take_while(|it| *it < at)
-                .any(|it| self.is_scheduled(intervals, it))
+        self.is_scheduled(intervals, at) || self.is_in_grace(intervals, at)
+    }
+
+    /// Returns whether the window was scheduled within the grace period before a time.
+    fn is_in_grace(&self, intervals: &Intervals, at: Timestamp) -> bool {
+        !self.grace.is_zero()
+            && successors(Some(at - self.grace), |edge| self.next_edge(intervals, *edge))
+                .take_while(|edge| *edge < at)
+                .any(|edge| self.is_scheduled(intervals, edge))
     }
 
     fn is_scheduled(&self, intervals: &Intervals, at: Timestamp) -> bool {
-        let holds = |name: &Arc<str>| intervals.get(name).is_some_and(|it| it.contains(at));
+        let holds =
+            |name: &Arc<str>| intervals.get(name).is_some_and(|interval| interval.contains(at));
         self.until.is_none_or(|until| at < until)
             && (self.during.is_empty() || self.during.iter().any(holds))
     }
@@ -104,7 +107,7 @@ impl MaintenanceWindow {
     /// Returns the first time after `at` at which the window may start or end.
     pub(crate) fn next_boundary(&self, intervals: &Intervals, at: Timestamp) -> Option<Timestamp> {
         let recent = (!self.grace.is_zero()).then(|| self.next_edge(intervals, at - self.grace));
-        earliest(self.next_edge(intervals, at), recent.flatten().map(|it| it + self.grace))
+        earliest(self.next_edge(intervals, at), recent.flatten().map(|edge| edge + self.grace))
     }
 
     fn next_edge(&self, intervals: &Intervals, at: Timestamp) -> Option<Timestamp> {
@@ -131,7 +134,7 @@ impl MaintenanceWindow {
 
     fn next_change(&self, intervals: &Intervals, from: Timestamp) -> Option<Timestamp> {
         let was_active = self.is_active(intervals, from);
-        core::iter::successors(Some(from), |at| self.next_boundary(intervals, *at))
+        successors(Some(from), |at| self.next_boundary(intervals, *at))
             .take_while(|at| *at <= from + MAINTENANCE_HORIZON || Some(*at) == self.until)
             .find(|at| self.is_active(intervals, *at) != was_active)
     }
@@ -139,7 +142,8 @@ impl MaintenanceWindow {
 
 impl MaintenanceWindows {
     pub(crate) fn new(windows: Vec<MaintenanceWindow>) -> Self {
-        let index = windows.iter().map(|it| &it.matchers).enumerate().collect::<Lists>().into();
+        let index =
+            windows.iter().map(|window| &window.matchers).enumerate().collect::<Lists>().into();
         Self { list: windows.into_iter().map(Arc::new).collect(), index, ..Self::default() }
     }
 
@@ -179,7 +183,7 @@ impl MaintenanceWindows {
     /// Returns the window that an entry of `silencedBy` refers to.
     pub fn by_id(&self, id: &Id) -> Option<&Arc<MaintenanceWindow>> {
         let name = id.0.strip_prefix(ID_PREFIX)?;
-        self.list.iter().find(|it| *it.name == *name)
+        self.list.iter().find(|window| *window.name == *name)
     }
 
     /// Returns the windows whose matchers a label set satisfies, active or not.

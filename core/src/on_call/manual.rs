@@ -155,20 +155,6 @@ impl From<AcknowledgementError> for EscalationError {
     }
 }
 
-impl EscalationDraft {
-    /// Creates a draft.
-    pub const fn new(matcher_sets: Vec<Matchers>, created_by: Arc<str>, comment: Arc<str>) -> Self {
-        let selection = AcknowledgementDraft::new(matcher_sets, created_by, comment, None);
-        Self { selection, receiver: None }
-    }
-
-    /// Returns a draft that pages a receiver instead of the next step.
-    #[must_use]
-    pub fn to_receiver(self, receiver: Arc<str>) -> Self {
-        Self { receiver: Some(receiver), ..self }
-    }
-}
-
 /// The manual escalations, indexed by alert. Clones are cheap (copy-on-write).
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ManualEscalations {
@@ -191,7 +177,7 @@ impl ManualEscalations {
         let Some(removed) = self.by_id.remove(id) else { return };
         for (hash, _) in &removed.moves {
             let mut all = self.by_alert.remove(hash).unwrap_or_default();
-            all.retain(|it| it.1.id != *id);
+            all.retain(|(_, request)| request.id != *id);
             if !all.is_empty() {
                 self.by_alert.put(*hash, all, |_, _| true);
             }
@@ -200,6 +186,11 @@ impl ManualEscalations {
 
     pub(crate) fn contains(&self, id: &str) -> bool {
         self.by_id.get(id).is_some()
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_id.is_empty()
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -213,8 +204,8 @@ impl ManualEscalations {
         hash: u64,
         start: Timestamp,
     ) -> impl Iterator<Item = &(Move, Arc<ManualEscalation>)> {
-        let all = if self.by_id.is_empty() { None } else { self.by_alert.get(&hash) };
-        all.into_iter().flatten().filter(move |it| start <= it.1.at)
+        let all = if self.is_empty() { None } else { self.by_alert.get(&hash) };
+        all.into_iter().flatten().filter(move |(_, request)| start <= request.at)
     }
 
     /// Returns the lead that an alert's count has got within a period, which begins at its start.
@@ -226,7 +217,8 @@ impl ManualEscalations {
         period: RangeInclusive<Timestamp>,
     ) -> Duration {
         let (start, end) = period.into_inner();
-        let leads = self.since(hash, start).filter(|it| it.1.at <= end).map(|(moved, request)| {
+        let requests = self.since(hash, start).filter(|(_, request)| request.at <= end);
+        let leads = requests.map(|(moved, request)| {
             // The member that took the request may have lacked the acknowledgement which restarted
             // the count. The requested step stays due all the same.
             let is_restarted = count.since.is_some_and(|at| at < start);

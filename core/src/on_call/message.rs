@@ -116,6 +116,7 @@ impl MessageId {
 }
 
 impl Message {
+    /// Joins two members' versions. States only advance, so the greater of each is the later one.
     pub(crate) fn merge(&self, other: &Self) -> Self {
         // The other fields are equal, unless two IDs collide.
         let (first, other) = if self <= other { (self, other) } else { (other, self) };
@@ -129,16 +130,17 @@ impl Message {
     /// Returns the fingerprint of the alert with a hash, if the message has it as firing.
     pub(crate) fn fingerprint(&self, hash: u64) -> Option<Fingerprint> {
         let index = self.alerts.binary_search_by_key(&hash, |(hash, _)| *hash).ok()?;
-        Some(Fingerprint(self.alerts[index].1))
+        let (_, fingerprint) = self.alerts[index];
+        Some(Fingerprint(fingerprint))
     }
 
     pub(crate) fn awaits_receipt(&self) -> bool {
-        self.copies.iter().any(|it| it.receipt == Receipt::Awaited)
+        self.copies.iter().any(|copy| copy.receipt == Receipt::Awaited)
     }
 
     /// Returns the copies that did not arrive.
     pub(crate) fn failed(&self) -> impl Iterator<Item = &MessageCopy> {
-        self.copies.iter().filter(|it| matches!(it.receipt, Receipt::Failed(_)))
+        self.copies.iter().filter(|copy| matches!(copy.receipt, Receipt::Failed(_)))
     }
 
     pub(crate) fn has_reached_nobody(&self) -> bool {
@@ -157,7 +159,7 @@ impl Messages {
     /// Adds or removes a message; a record of another kind is ignored.
     pub(super) fn insert(&mut self, id: &Id, content: &Content) {
         let &Id::Message(id) = id else { return };
-        for (hash, _) in self.by_id.remove(&id).iter().flat_map(|it| &it.alerts) {
+        for (hash, _) in self.by_id.remove(&id).iter().flat_map(|old| &old.alerts) {
             self.by_alert.remove(&(*hash, id));
         }
         let Content::Message(Some(message)) = content else { return };
@@ -177,13 +179,14 @@ impl Messages {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (MessageId, &Arc<Message>)> {
-        self.by_id.iter().map(|(id, it)| (*id, it))
+        self.by_id.iter().map(|(id, message)| (*id, message))
     }
 
     /// Returns the messages that have an alert as firing.
     pub(crate) fn naming(&self, hash: u64) -> impl Iterator<Item = (MessageId, &Arc<Message>)> {
         let all = self.by_alert.iter_from(&(hash, MessageId(0))).map(|(key, ())| *key);
-        all.take_while(move |it| it.0 == hash).filter_map(|(_, id)| Some((id, self.get(id)?)))
+        all.take_while(move |(alert, _)| *alert == hash)
+            .filter_map(|(_, id)| Some((id, self.get(id)?)))
     }
 }
 
@@ -213,7 +216,9 @@ mod tests {
         assert_eq!(Record::decode(&id, &entry).content, Content::Message(None));
         entry.receiver_data.insert("message".into(), Value::Str(SAMPLE.into()));
         let record = Record::decode(&id, &entry);
-        assert!(matches!(&record.content, Content::Message(Some(it)) if it.has_reached_nobody()));
+        assert!(
+            matches!(&record.content, Content::Message(Some(message)) if message.has_reached_nobody())
+        );
         assert_eq!(record.encode(), entry);
     }
 }

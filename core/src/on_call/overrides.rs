@@ -153,9 +153,12 @@ impl OverrideDraft {
             return Err(OverrideError::Author);
         }
         let requested = self.starts_at.unwrap_or(now);
-        let after_duration = self.duration.map(|it| match self.days {
-            0 => requested + it,
-            days => days_later(&settings.location, requested, days) + it.saturating_sub(days * DAY),
+        let after_duration = self.duration.map(|duration| match self.days {
+            0 => requested + duration,
+            days => {
+                days_later(&settings.location, requested, days)
+                    + duration.saturating_sub(days * DAY)
+            }
         });
         let ends_at = self.ends_at.xor(after_duration).ok_or(OverrideError::NoEnd)?;
         let starts_at = requested.max(now);
@@ -165,13 +168,14 @@ impl OverrideDraft {
         if ends_at > now + Duration::from_secs(OVERRIDE_DAYS_MAX * 86_400) {
             return Err(OverrideError::LateEnd);
         }
-        if known.iter().filter(|it| now < it.ends_at).count() >= OVERRIDES_MAX
+        if known.iter().filter(|stored| now < stored.ends_at).count() >= OVERRIDES_MAX
             || known.iter().count() >= STORED_OVERRIDES_MAX
         {
             return Err(OverrideError::TooMany);
         }
         // It wins over those that its author could see, even if a faster clock created them.
-        let created_at = known.of(&schedule).map(|it| next(it.created_at)).fold(now, Ord::max);
+        let created_at =
+            known.of(&schedule).map(|stored| next(stored.created_at)).fold(now, Ord::max);
         Ok(Override { id, schedule, person, starts_at, ends_at, created_by, created_at })
     }
 }
@@ -179,23 +183,24 @@ impl OverrideDraft {
 impl Overrides {
     /// Returns all overrides, sorted by schedule and ID.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Override>> {
-        self.0.iter().flat_map(|it| it.values()).flat_map(BTreeMap::values)
+        self.0.iter().flat_map(|all| all.values()).flat_map(BTreeMap::values)
     }
 
     /// Returns the overrides of a schedule, sorted by ID.
     pub fn of<'a>(&'a self, schedule: &str) -> impl Iterator<Item = &'a Arc<Override>> + use<'a> {
-        self.0.as_ref().and_then(|it| it.get(schedule)).into_iter().flat_map(BTreeMap::values)
+        self.0.as_ref().and_then(|all| all.get(schedule)).into_iter().flat_map(BTreeMap::values)
     }
 
     /// Returns the override with this ID.
     pub fn get(&self, id: &str) -> Option<&Arc<Override>> {
-        self.0.as_ref()?.values().find_map(|it| it.get(id))
+        self.0.as_ref()?.values().find_map(|own| own.get(id))
     }
 
     /// Returns a digest that changes if an override within a period is created or ended.
     pub(crate) fn digest(&self, schedule: &str, period: &Range<Timestamp>) -> Fingerprint {
         let part = |one: &Arc<Override>| {
-            xxh64(&[one.id.as_bytes(), &one.ends_at.parts().0.to_le_bytes()].concat())
+            let (end_seconds, _) = one.ends_at.parts();
+            xxh64(&[one.id.as_bytes(), &end_seconds.to_le_bytes()].concat())
         };
         let within = self.of(schedule).filter(|one| one.overlaps(period));
         Fingerprint(within.map(part).fold(0, |digest, part| digest ^ part))

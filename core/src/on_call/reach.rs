@@ -35,7 +35,9 @@ impl Reach {
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Arc<str>> {
-        self.fallbacks.get(name).or_else(|| self.channels.values().find_map(|it| it.get(name)))
+        self.fallbacks
+            .get(name)
+            .or_else(|| self.channels.values().find_map(|receivers| receivers.get(name)))
     }
 
     pub(crate) fn contains(&self, name: &str) -> bool {
@@ -44,14 +46,14 @@ impl Reach {
 
     /// Returns the receivers, possibly with repetitions. Its cost grows with the number of people.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Arc<str>> {
-        self.fallbacks.iter().chain(self.channels.values().flat_map(|it| it.iter()))
+        self.fallbacks.iter().chain(self.channels.values().flat_map(|receivers| receivers.iter()))
     }
 }
 
 impl Schedules {
     /// Collects the receivers of each channel, once all people and `on_call` keys are known.
     pub(crate) fn index_channels(&mut self) {
-        for (name, receiver) in self.people.values().flat_map(|it| &it.via) {
+        for (name, receiver) in self.people.values().flat_map(|person| &person.via) {
             let channel = self.channels.entry(name.clone()).or_default();
             if Arc::make_mut(&mut channel.receivers).insert(receiver.clone())
                 && self.targets.contains_key(receiver)
@@ -64,12 +66,12 @@ impl Schedules {
     /// Returns the receivers that some receivers can notify through one or more `on_call` keys.
     pub(crate) fn reach<'a>(&'a self, from: impl IntoIterator<Item = &'a str>) -> Reach {
         let mut found = Reach::default();
-        let mut pending = Vec::from_iter(from.into_iter().filter_map(|it| self.target(it)));
+        let mut pending = Vec::from_iter(from.into_iter().filter_map(|name| self.target(name)));
         while let Some(target) = pending.pop() {
             if let Some(channel) = self.channels.get(&target.via)
                 && found.channels.insert(target.via.clone(), channel.receivers.clone()).is_none()
             {
-                pending.extend(channel.on_call.iter().filter_map(|it| self.target(it)));
+                pending.extend(channel.on_call.iter().filter_map(|name| self.target(name)));
             }
             if let Some(schedule) = self.get(&target.schedule)
                 && found.fallbacks.insert(schedule.fallback.clone())

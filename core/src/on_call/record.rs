@@ -54,6 +54,7 @@ const FORMAT: i64 = 1;
 
 const MOVE_FIELDS: [&str; 3] = ["leads", "moved-from", "moved-to"];
 
+// The stored names, in the order of the variants.
 const CAUSES: [(Cause, &str); 4] = [
     (Cause::Resolved, "resolved"),
     (Cause::Expired, "expired"),
@@ -157,7 +158,7 @@ impl Id {
             Self::Handoff(name) => (HANDOFF, name, None),
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
             Self::ManualEscalation(id) => (MANUAL_ESCALATION, id, None),
-            Self::Message(id) => (MESSAGE, &Arc::from("-"), Some(id.0)),
+            Self::Message(MessageId(id)) => (MESSAGE, &Arc::from("-"), Some(*id)),
             Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
             Self::Override(id) => (OVERRIDE, id, None),
             Self::Responder(hash, receiver) => (RESPONDER, receiver, Some(*hash)),
@@ -205,7 +206,9 @@ impl Acknowledgement {
     /// Reads an entry. Returns `None` if it is of another kind or format, or is damaged.
     pub(crate) fn from_entry(key: &Key, entry: &Entry) -> Option<Self> {
         match Record::decode(&Id::decode(key)?, entry).content {
-            Content::Acknowledgement(it) => Some(Arc::unwrap_or_clone(it)),
+            Content::Acknowledgement(acknowledgement) => {
+                Some(Arc::unwrap_or_clone(acknowledgement))
+            }
             _ => None,
         }
     }
@@ -213,7 +216,7 @@ impl Acknowledgement {
 
 impl Fields {
     fn take_content(&mut self, id: &Id) -> Option<Content> {
-        self.0.remove("format").filter(|it| *it == Value::Int(FORMAT))?;
+        self.0.remove("format").filter(|format| *format == Value::Int(FORMAT))?;
         let set =
             |line: &str| Some(Matchers::new(parse::matchers(Mode::Utf8, line).ok()?.matchers));
         Some(match id {
@@ -243,11 +246,12 @@ impl Fields {
             }),
             Id::ManualEscalation(id) => {
                 let alerts = codec::take_numbers(&mut self.0, "alerts");
-                let [leads, from, to] = MOVE_FIELDS.map(|it| codec::take_numbers(&mut self.0, it));
+                let [leads, from, to] =
+                    MOVE_FIELDS.map(|name| codec::take_numbers(&mut self.0, name));
                 (alerts.len() == leads.len()).then_some(())?;
                 let moves = alerts.into_iter().enumerate().map(|(at, hash)| {
                     let [lead, from, to] = [&leads, &from, &to]
-                        .map(|it| Duration::from_nanos(it.get(at).copied().unwrap_or(0)));
+                        .map(|nanos| Duration::from_nanos(nanos.get(at).copied().unwrap_or(0)));
                     (hash, Move { lead, from, to })
                 });
                 let matchers = self.text("matchers")?;
@@ -312,14 +316,14 @@ impl Fields {
 
     fn put_content(&mut self, content: &Content) {
         match content {
-            Content::Acknowledgement(it) => {
-                self.put_text("matchers", &print(&it.matcher_sets));
-                self.put_text("author", &it.created_by);
-                self.put_text("comment", &it.comment);
-                self.put_time("start", it.starts_at);
-                self.put_time("end", it.ends_at);
-                self.put_time("covers-until", it.covers_until);
-                codec::put_numbers(&mut self.0, "alerts", it.alerts.iter().copied());
+            Content::Acknowledgement(acknowledgement) => {
+                self.put_text("matchers", &print(&acknowledgement.matcher_sets));
+                self.put_text("author", &acknowledgement.created_by);
+                self.put_text("comment", &acknowledgement.comment);
+                self.put_time("start", acknowledgement.starts_at);
+                self.put_time("end", acknowledgement.ends_at);
+                self.put_time("covers-until", acknowledgement.covers_until);
+                codec::put_numbers(&mut self.0, "alerts", acknowledgement.alerts.iter().copied());
             }
             Content::AcknowledgedFiring(end) => {
                 self.put_time("at", end.holds().then_some(end.seen_at));
@@ -351,28 +355,20 @@ impl Fields {
                 self.put_time("beat", *beat);
             }
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
-            Content::ManualEscalation(it) => {
-                self.put_text("matchers", &print(&it.matcher_sets));
-                self.put_text("author", &it.created_by);
-                self.put_text("comment", &it.comment);
-                self.put_time("at", it.at);
-                if let Some(receiver) = &it.receiver {
+            Content::ManualEscalation(request) => {
+                self.put_text("matchers", &print(&request.matcher_sets));
+                self.put_text("author", &request.created_by);
+                self.put_text("comment", &request.comment);
+                self.put_time("at", request.at);
+                if let Some(receiver) = &request.receiver {
                     self.put_text("receiver", receiver);
                 }
-                codec::put_numbers(&mut self.0, "alerts", it.moves.iter().map(|it| it.0));
-                // A record of 0.4.0 is passed on as it was, with only the leads.
-                let has_positions = it.moves.iter().any(|it| !it.1.to.is_zero());
-                let names = if has_positions { &MOVE_FIELDS[..] } else { &MOVE_FIELDS[..1] };
-                for (index, name) in names.iter().enumerate() {
-                    let all = it.moves.iter().map(|(_, it)| [it.lead, it.from, it.to][index]);
-                    let nanos = all.map(|it| u64::try_from(it.as_nanos()).unwrap_or(u64::MAX));
-                    codec::put_numbers(&mut self.0, name, nanos);
-                }
+                self.put_moves(&request.moves);
             }
-            Content::Message(Some(it)) => {
+            Content::Message(Some(message)) => {
                 self.put_text(
                     "message",
-                    &serde_json::to_string(&**it).expect("plain data encodes"),
+                    &serde_json::to_string(&**message).expect("plain data encodes"),
                 );
             }
             Content::Sender(Some(failed)) => {
@@ -381,13 +377,13 @@ impl Fields {
                 self.put_failure(failed.since, failed.at, &failed.failure);
             }
             Content::Message(None) | Content::Notice | Content::Sender(None) => {}
-            Content::Override(it) => {
-                self.put_text("schedule", &it.schedule);
-                self.put_text("person", &it.person);
-                self.put_time("start", it.starts_at);
-                self.put_time("end", it.ends_at);
-                self.put_text("author", &it.created_by);
-                self.put_time("created", it.created_at);
+            Content::Override(replacement) => {
+                self.put_text("schedule", &replacement.schedule);
+                self.put_text("person", &replacement.person);
+                self.put_time("start", replacement.starts_at);
+                self.put_time("end", replacement.ends_at);
+                self.put_text("author", &replacement.created_by);
+                self.put_time("created", replacement.created_at);
             }
             Content::Responder(responder) => {
                 self.put_time("added", responder.added_at);
@@ -400,6 +396,18 @@ impl Fields {
             Content::Unknown => return,
         }
         self.0.insert("format".into(), Value::Int(FORMAT));
+    }
+
+    fn put_moves(&mut self, moves: &[(u64, Move)]) {
+        codec::put_numbers(&mut self.0, "alerts", moves.iter().map(|(hash, _)| *hash));
+        // A record of 0.4.0 is passed on as it was, with only the leads.
+        let has_positions = moves.iter().any(|(_, moved)| !moved.to.is_zero());
+        let names = if has_positions { &MOVE_FIELDS[..] } else { &MOVE_FIELDS[..1] };
+        for (index, name) in names.iter().enumerate() {
+            let all = moves.iter().map(|(_, moved)| [moved.lead, moved.from, moved.to][index]);
+            let nanos = all.map(|duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
+            codec::put_numbers(&mut self.0, name, nanos);
+        }
     }
 
     fn failure(&mut self) -> Failure {
@@ -429,15 +437,18 @@ impl Fields {
     fn end(&mut self) -> Option<End> {
         let (at, seen_at) = (self.time("ended")?, self.time("seen")?);
         let (cause, status) = (self.text("cause")?, self.text("status")?);
-        let cause = CAUSES.iter().find(|it| it.1 == cause)?.0;
-        Some(End { at, seen_at, cause, status: STATUSES.iter().find(|it| it.1 == status)?.0 })
+        let (cause, _) = CAUSES.into_iter().find(|(_, name)| *name == cause)?;
+        let (status, _) = STATUSES.into_iter().find(|(_, name)| *name == status)?;
+        Some(End { at, seen_at, cause, status })
     }
 
     fn put_end(&mut self, end: End) {
         self.put_time("ended", end.at);
         self.put_time("seen", end.seen_at);
-        self.put_text("cause", CAUSES[end.cause as usize].1);
-        self.put_text("status", STATUSES[end.status as usize].1);
+        let (_, cause) = CAUSES[end.cause as usize];
+        let (_, status) = STATUSES[end.status as usize];
+        self.put_text("cause", cause);
+        self.put_text("status", status);
     }
 
     fn text(&mut self, name: &str) -> Option<String> {

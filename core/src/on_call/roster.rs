@@ -78,7 +78,7 @@ impl<'a> Roster<'a> {
     /// to the range.
     pub fn shifts(&self, schedule: &'a OnCallSchedule, range: Range<Timestamp>) -> Vec<Shift> {
         let mut starts_at = match self.source(schedule, range.start) {
-            Source::Override(it) => it.starts_at,
+            Source::Override(replacement) => replacement.starts_at,
             Source::Turn(turn, _) | Source::Vacant(turn) => {
                 schedule.rotations[turn.rotation].handoff(turn.number)
             }
@@ -93,8 +93,11 @@ impl<'a> Roster<'a> {
                 .map_or(limit, |at| at.min(limit));
             if ends_at > range.start {
                 let person = source.person(schedule).cloned();
-                let override_id =
-                    if let Source::Override(it) = source { Some(it.id.clone()) } else { None };
+                let override_id = if let Source::Override(replacement) = source {
+                    Some(replacement.id.clone())
+                } else {
+                    None
+                };
                 let away = source.away(schedule).cloned();
                 shifts.push(Shift { person, starts_at, ends_at, override_id, away });
             }
@@ -115,18 +118,24 @@ impl<'a> Roster<'a> {
             let schedule = self.schedules.get(&target.schedule)?;
             let name =
                 if target.next { self.next(schedule, at) } else { self.on_call(schedule, at) };
-            let channel = name.and_then(|it| self.schedules.person(it)?.via.get(&target.via));
+            let channel = name.and_then(|name| self.schedules.person(name)?.via.get(&target.via));
             Some(channel.unwrap_or(&schedule.fallback))
         };
         // The configuration has no cycles.
-        successors(select(receiver), move |it| select(it))
+        successors(select(receiver), move |selected| select(selected))
+    }
+
+    /// Returns whether `channel` is among those that a receiver has [selected](Self::selected).
+    #[inline]
+    pub(super) fn selects(self, receiver: &str, channel: &str, at: Timestamp) -> bool {
+        self.selected(receiver, at).any(|selected| **selected == *channel)
     }
 
     /// Returns why an override is ignored, if the configuration no longer allows it.
-    pub fn defect(&self, it: &Override) -> Option<OverrideError> {
-        match self.schedules.get(&it.schedule) {
-            Some(schedule) => self.schedules.check_person(schedule, &it.person).err(),
-            None => Some(OverrideError::UnknownSchedule(it.schedule.clone())),
+    pub fn defect(&self, replacement: &Override) -> Option<OverrideError> {
+        match self.schedules.get(&replacement.schedule) {
+            Some(schedule) => self.schedules.check_person(schedule, &replacement.person).err(),
+            None => Some(OverrideError::UnknownSchedule(replacement.schedule.clone())),
         }
     }
 
@@ -155,10 +164,14 @@ impl<'a> Roster<'a> {
     /// Returns the [unfilled turns](Self::unfilled_turns), and warnings about ignored overrides and
     /// each schedule's first gap in 30 days.
     pub fn warnings(&self, now: Timestamp) -> Vec<String> {
-        let ignored = self.overrides.iter().filter(|it| now < it.ends_at).filter_map(|it| {
-            let (id, schedule, defect) = (&it.id, &it.schedule, self.defect(it)?);
-            Some(format!("override {id} of schedule {schedule:?} is ignored: {defect}"))
-        });
+        let ignored =
+            self.overrides.iter().filter(|replacement| now < replacement.ends_at).filter_map(
+                |replacement| {
+                    let (id, schedule, defect) =
+                        (&replacement.id, &replacement.schedule, self.defect(replacement)?);
+                    Some(format!("override {id} of schedule {schedule:?} is ignored: {defect}"))
+                },
+            );
         let gaps = self.schedules.iter().filter_map(|schedule| {
             let start = successors(Some(now), |at| self.next_boundary(schedule, *at))
                 .take_while(|at| *at < now + GAP_HORIZON)
@@ -176,16 +189,22 @@ impl<'a> Roster<'a> {
 
     /// Returns the first time after `at` at which the person on call or the next one may change.
     pub fn next_boundary(&self, schedule: &OnCallSchedule, at: Timestamp) -> Option<Timestamp> {
-        let edges = self.overrides.of(&schedule.name).flat_map(|it| [it.starts_at, it.ends_at]);
-        let turns = schedule.rotations.iter().filter_map(|it| it.next_boundary(self.intervals, at));
-        edges.filter(|it| *it > at).chain(turns).chain(schedule.absences.next_edge(at)).min()
+        let edges = self
+            .overrides
+            .of(&schedule.name)
+            .flat_map(|replacement| [replacement.starts_at, replacement.ends_at]);
+        let turns = schedule
+            .rotations
+            .iter()
+            .filter_map(|rotation| rotation.next_boundary(self.intervals, at));
+        edges.filter(|edge| *edge > at).chain(turns).chain(schedule.absences.next_edge(at)).min()
     }
 
     /// Returns the first time after `at` at which a receiver may [select](Self::selected) others.
     pub(crate) fn next_selection(&self, receiver: &str, at: Timestamp) -> Option<Timestamp> {
-        let chain = self.selected(receiver, at).map(|it| &**it).chain([receiver]);
-        let schedules = chain.filter_map(|it| self.schedules.schedule_of(it));
-        schedules.filter_map(|it| self.next_boundary(it, at)).min()
+        let chain = self.selected(receiver, at).map(|name| &**name).chain([receiver]);
+        let schedules = chain.filter_map(|name| self.schedules.schedule_of(name));
+        schedules.filter_map(|schedule| self.next_boundary(schedule, at)).min()
     }
 
     /// Returns when a receiver last began to select `channel`, if that was within a period.
@@ -198,7 +217,7 @@ impl<'a> Roster<'a> {
         let start = period.start.max(period.end - DUTY_LOOKBACK);
         let last_off = successors(Some(start), |at| self.next_selection(receiver, *at))
             .take_while(|at| *at < period.end)
-            .filter(|at| self.selected(receiver, *at).all(|it| **it != *channel))
+            .filter(|at| !self.selects(receiver, channel, *at))
             .last()?;
         self.next_selection(receiver, last_off)
     }
@@ -223,12 +242,16 @@ impl<'a> Roster<'a> {
         schedule: &OnCallSchedule,
         at: Timestamp,
     ) -> Option<&'a Override> {
-        if let Source::Override(it) = self.source(schedule, at) { Some(it) } else { None }
+        if let Source::Override(replacement) = self.source(schedule, at) {
+            Some(replacement)
+        } else {
+            None
+        }
     }
 
     fn source(&self, schedule: &OnCallSchedule, at: Timestamp) -> Source<'a> {
-        let active = self.overrides.of(&schedule.name).filter(|it| it.is_active(at));
-        let valid = active.filter(|it| self.defect(it).is_none());
+        let active = self.overrides.of(&schedule.name).filter(|candidate| candidate.is_active(at));
+        let valid = active.filter(|candidate| self.defect(candidate).is_none());
         if let Some(newest) = valid.max_by_key(|candidate| candidate.precedence()) {
             return Source::Override(newest);
         }
@@ -257,7 +280,7 @@ impl Turn {
 impl<'a> Source<'a> {
     fn person(self, schedule: &'a OnCallSchedule) -> Option<&'a Arc<str>> {
         match self {
-            Self::Override(it) => Some(&it.person),
+            Self::Override(replacement) => Some(&replacement.person),
             Self::Turn(turn, places) => Some(turn.person(schedule, places)),
             Self::Vacant(_) | Self::Gap => None,
         }

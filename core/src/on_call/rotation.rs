@@ -28,7 +28,8 @@ pub(crate) struct Rotation {
 impl Rotation {
     /// Returns the number of the current turn, from 0, if the rotation is active.
     pub(crate) fn active_turn(&self, intervals: &Intervals, at: Timestamp) -> Option<i64> {
-        let holds = |name: &Arc<str>| intervals.get(name).is_some_and(|it| it.contains(at));
+        let holds =
+            |name: &Arc<str>| intervals.get(name).is_some_and(|interval| interval.contains(at));
         let applies = self.until.is_none_or(|until| at < until)
             && (self.during.is_empty() || self.during.iter().any(holds));
         applies.then(|| self.turn(at)).filter(|turn| *turn >= 0)
@@ -62,17 +63,17 @@ impl Rotation {
     }
 
     fn turn(&self, at: Timestamp) -> i64 {
-        let utc = at.parts().0;
+        let (utc, _) = at.parts();
         let turn = (utc + self.location.offset_seconds(utc) - self.from).div_euclid(self.every);
         // A clock that was set back, by at most a day, has reached later handoffs already.
-        (turn + 1..=turn + 24).take_while(|it| self.handoff(*it) <= at).last().unwrap_or(turn)
+        (turn + 1..=turn + 24).take_while(|later| self.handoff(*later) <= at).last().unwrap_or(turn)
     }
 }
 
 /// Returns the first instant at which the clock of a location has reached a local time.
 pub(crate) fn first_instant(location: &Location, local: i64) -> Timestamp {
     let has_reached = |utc: i64| utc + location.offset_seconds(utc) >= local;
-    let [before, after] = [-DAY, DAY].map(|it| local - location.offset_seconds(local + it));
+    let [before, after] = [-DAY, DAY].map(|shift| local - location.offset_seconds(local + shift));
     let (mut low, mut high) = (before.min(after), before.max(after));
     if low == high || has_reached(low) {
         return Timestamp::from_parts(low, 0);

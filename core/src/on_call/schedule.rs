@@ -68,7 +68,7 @@ pub struct Schedules {
 impl OnCallSchedule {
     /// Returns the names of the people in its rotations.
     pub fn members(&self) -> BTreeSet<&Arc<str>> {
-        self.rotations.iter().flat_map(|it| &it.people).collect()
+        self.rotations.iter().flat_map(|rotation| &rotation.people).collect()
     }
 
     /// Returns when a rotation has ended for good: by its `until`, or because a later one replaces
@@ -130,7 +130,7 @@ impl Schedules {
     /// The person is unknown, or lacks a channel that the schedule uses.
     pub fn check_person(&self, schedule: &OnCallSchedule, name: &str) -> Result<(), OverrideError> {
         let person = self.person(name).ok_or_else(|| OverrideError::UnknownPerson(name.into()))?;
-        match schedule.channels.iter().find(|it| !person.via.contains_key(*it)) {
+        match schedule.channels.iter().find(|channel| !person.via.contains_key(*channel)) {
             Some(channel) => Err(OverrideError::NoChannel(name.into(), channel.clone())),
             None => Ok(()),
         }
@@ -140,8 +140,8 @@ impl Schedules {
     /// anybody, so they include the channels of people outside of the rotations.
     pub(crate) fn candidates(&self, receiver: &str) -> impl Iterator<Item = &Arc<str>> {
         self.target(receiver).into_iter().flat_map(|target| {
-            let channels = self.people().filter_map(|it| it.via.get(&target.via));
-            channels.chain(self.get(&target.schedule).map(|it| &it.fallback))
+            let channels = self.people().filter_map(|person| person.via.get(&target.via));
+            channels.chain(self.get(&target.schedule).map(|schedule| &schedule.fallback))
         })
     }
 }

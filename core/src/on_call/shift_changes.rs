@@ -33,8 +33,11 @@ impl<'a> Roster<'a> {
         let (mut all, end) = (Vec::<ShiftChange<'a>>::new(), now + SHIFT_CHANGE_HORIZON);
         for schedule in new.schedules.iter() {
             let Some(old) = self.schedules.get(&schedule.name) else { continue };
-            let is_self_contained = old.rotations.iter().all(|it| it.during.is_empty())
-                && self.overrides.of(&old.name).all(|it| self.defect(it) == new.defect(it));
+            let is_self_contained = old.rotations.iter().all(|rotation| rotation.during.is_empty())
+                && self
+                    .overrides
+                    .of(&old.name)
+                    .all(|replacement| self.defect(replacement) == new.defect(replacement));
             if old == schedule && is_self_contained {
                 continue;
             }
@@ -51,7 +54,7 @@ impl<'a> Roster<'a> {
                 (at, previous) = (ends_at, Some((before, after)));
             }
         }
-        all.sort_by_key(|it| it.starts_at);
+        all.sort_by_key(|change| change.starts_at);
         all
     }
 
@@ -59,7 +62,7 @@ impl<'a> Roster<'a> {
     pub(crate) fn describe_changes(self, new: Self, now: Timestamp) -> Vec<String> {
         let all = self.changes_to(new, now);
         let mut lines: Vec<String> =
-            all.iter().take(SHIFT_CHANGE_LINES_MAX).map(|it| it.to_string()).collect();
+            all.iter().take(SHIFT_CHANGE_LINES_MAX).map(|change| change.to_string()).collect();
         if all.len() > lines.len() {
             lines.push(format!("{} shifts change hands in total", all.len()));
         }
@@ -70,7 +73,7 @@ impl<'a> Roster<'a> {
 impl fmt::Display for ShiftChange<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [before, after] = [self.before, self.after]
-            .map(|it| it.map_or_else(|| "the fallback".into(), |name| format!("{name:?}")));
+            .map(|person| person.map_or_else(|| "the fallback".into(), |name| format!("{name:?}")));
         let [from, until] = [self.starts_at, self.ends_at].map(|at| {
             let mut text = String::new();
             write_seconds(&mut text, Stamp::utc(at));

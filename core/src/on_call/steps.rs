@@ -31,17 +31,21 @@ pub(crate) struct Steps {
 impl Steps {
     fn new(source: &Arc<str>, escalations: Vec<Escalation>, schedules: &Schedules) -> Self {
         let mut named = Vec::new();
-        for step in escalations.iter().flat_map(|it| &it.steps) {
+        for step in escalations.iter().flat_map(|escalation| &escalation.steps) {
             if step.receiver != *source && !named.contains(&step.receiver) {
                 named.push(step.receiver.clone());
             }
         }
         let all = [source].into_iter().chain(&named);
-        let on_call = Vec::from_iter(all.filter(|it| schedules.target(it).is_some()).cloned());
+        let on_call = Vec::from_iter(all.filter(|name| schedules.target(name).is_some()).cloned());
         Self {
             source: source.clone(),
-            matchers: escalations.iter().map(|it| &it.matchers).enumerate().collect(),
-            reach: schedules.reach(on_call.iter().map(|it| &**it)),
+            matchers: escalations
+                .iter()
+                .map(|escalation| &escalation.matchers)
+                .enumerate()
+                .collect(),
+            reach: schedules.reach(on_call.iter().map(|name| &**name)),
             escalations,
             named,
             on_call,
@@ -56,7 +60,9 @@ impl Steps {
     ) -> impl Iterator<Item = &'a Escalation> {
         // Most receivers have one escalation, for which the index would only add an allocation.
         let (only, indexed) = match &self.escalations[..] {
-            [only] => (Some(only).filter(|it| it.matchers.matches(labels)), Vec::new()),
+            [only] => {
+                (Some(only).filter(|escalation| escalation.matchers.matches(labels)), Vec::new())
+            }
             _ => (None, self.matchers.matching(labels)),
         };
         only.into_iter().chain(indexed.into_iter().map(|at| &self.escalations[at]))
@@ -64,7 +70,7 @@ impl Steps {
 
     /// Returns a receiver if an `on_call` key can select it, and no step names it.
     pub(crate) fn selectable(&self, name: &str) -> Option<&Arc<str>> {
-        self.reach.get(name).filter(|it| **it != self.source && !self.named.contains(it))
+        self.reach.get(name).filter(|found| **found != self.source && !self.named.contains(found))
     }
 }
 
@@ -84,13 +90,17 @@ impl StepTable {
         schedules: &Schedules,
         team_channels: BTreeSet<Arc<str>>,
     ) -> Self {
-        let mut own: BTreeMap<_, _> = schedules.targets.keys().map(|it| (it, Vec::new())).collect();
-        all.iter().for_each(|it| own.entry(&it.receiver).or_default().push(it.clone()));
+        let mut own: BTreeMap<_, _> =
+            schedules.targets.keys().map(|name| (name, Vec::new())).collect();
+        all.iter().for_each(|escalation| {
+            own.entry(&escalation.receiver).or_default().push(escalation.clone())
+        });
         let mut by_source = Map::new();
         for (source, escalations) in own {
             by_source.insert(source.clone(), Steps::new(source, escalations, schedules));
         }
-        let longest = all.iter().flat_map(|it| &it.steps).map(|it| it.after).max();
+        let longest =
+            all.iter().flat_map(|escalation| &escalation.steps).map(|step| step.after).max();
         Self {
             by_source: Arc::new(by_source),
             longest: longest.unwrap_or_default(),
@@ -111,7 +121,7 @@ impl StepTable {
     /// Returns the escalations of a receiver.
     #[inline]
     pub(crate) fn escalations(&self, source: &str) -> &[Escalation] {
-        self.get(source).map_or(&[], |it| &it.escalations)
+        self.get(source).map_or(&[], |steps| &steps.escalations)
     }
 
     /// Returns the escalations that follow a notification to `source` of an alert.
@@ -121,7 +131,7 @@ impl StepTable {
         source: &str,
         labels: &'a Labels,
     ) -> impl Iterator<Item = &'a Escalation> + use<'a> {
-        self.get(source).into_iter().flat_map(|it| it.matching(labels))
+        self.get(source).into_iter().flat_map(|steps| steps.matching(labels))
     }
 
     /// Returns whether an alert has escalations under two receivers that differ only in the first
@@ -143,13 +153,14 @@ impl StepTable {
     /// Returns the other receivers that the steps of a receiver name.
     #[inline]
     pub(crate) fn named(&self, source: &str) -> &[Arc<str>] {
-        self.get(source).map_or(&[], |it| &it.named)
+        self.get(source).map_or(&[], |steps| &steps.named)
     }
 
     /// Returns whether the groups of `source` can notify a receiver, which may be the same.
     pub(crate) fn can_notify(&self, source: &str, receiver: &str) -> bool {
-        let has =
-            |it: &Steps| it.named.iter().any(|it| **it == *receiver) || it.reach.contains(receiver);
-        source == receiver || self.get(source).is_some_and(has)
+        let reaches = |steps: &Steps| {
+            steps.named.iter().any(|name| **name == *receiver) || steps.reach.contains(receiver)
+        };
+        source == receiver || self.get(source).is_some_and(reaches)
     }
 }

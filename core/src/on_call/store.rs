@@ -1,4 +1,6 @@
-//! The store of on-call records, and the rules for merging those of peers.
+//! The store of on-call records, with their indexes and the lifetime of each kind.
+
+mod merge;
 
 use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
 use core::{
@@ -17,7 +19,7 @@ use super::{
     responder::{Responder, Responders},
 };
 use crate::{
-    alert::firing::{Cause, End, Evidence, POST_SPREAD, Status},
+    alert::firing::{Cause, End, Evidence, Status},
     cow::Sorted,
     nflog::{Entry, Key, notified::next},
     time::Timestamp,
@@ -59,16 +61,7 @@ impl OnCallSnapshot {
     /// As [`encode`](Self::encode), without the messages, which have phone numbers, and the other
     /// records that no replay reads.
     pub(crate) fn encode_for_history(&self) -> impl Iterator<Item = (Key, Entry)> {
-        let kept = self.0.iter().filter(|(id, _)| {
-            !matches!(
-                id,
-                Id::Handoff(_)
-                    | Id::Message(_)
-                    | Id::Notice(..)
-                    | Id::Sender(..)
-                    | Id::ShortenedSilence(_)
-            )
-        });
+        let kept = self.0.iter().filter(|(id, _)| is_read_by_replay(id));
         kept.map(|(id, record)| (id.encode(), record.encode()))
     }
 
@@ -83,6 +76,23 @@ impl OnCallSnapshot {
     /// Returns all records as entries of the notification log.
     pub(crate) fn encode(&self) -> impl Iterator<Item = (Key, Entry)> {
         self.0.iter().map(|(id, record)| (id.encode(), record.encode()))
+    }
+}
+
+const fn is_read_by_replay(id: &Id) -> bool {
+    match id {
+        Id::Acknowledgement(_)
+        | Id::AcknowledgedFiring(..)
+        | Id::Count(..)
+        | Id::Heartbeat(..)
+        | Id::ManualEscalation(_)
+        | Id::Override(_)
+        | Id::Responder(..) => true,
+        Id::Handoff(_)
+        | Id::Message(_)
+        | Id::Notice(..)
+        | Id::Sender(..)
+        | Id::ShortenedSilence(_) => false,
     }
 }
 
@@ -154,7 +164,8 @@ impl OnCallStore {
     /// Returns the counts of an alert, each with its first receiver and its expiry.
     pub(crate) fn counts(&self, hash: u64) -> impl Iterator<Item = (&Arc<str>, Count, Timestamp)> {
         let all = self.records.iter_from(&Id::Count(hash, Arc::default()));
-        let own = all.take_while(move |(id, _)| matches!(id, Id::Count(it, _) if *it == hash));
+        let own =
+            all.take_while(move |(id, _)| matches!(id, Id::Count(alert, _) if *alert == hash));
         own.filter_map(|(id, record)| match (id, &record.content) {
             (Id::Count(_, receiver), Content::Count(count)) => {
                 Some((receiver, *count, record.expires_at))
@@ -164,7 +175,7 @@ impl OnCallStore {
     }
 
     pub(crate) fn count(&self, receiver: &str, hash: u64) -> Option<Count> {
-        self.counts(hash).find(|it| **it.0 == *receiver).map(|it| it.1)
+        self.counts(hash).find(|(name, ..)| ***name == *receiver).map(|(_, count, _)| count)
     }
 
     pub(crate) const fn overrides(&self) -> &Overrides {
@@ -189,7 +200,7 @@ impl OnCallStore {
     pub(crate) fn with_reply_code(&self, code: u32) -> impl Iterator<Item = MessageId> {
         let all = self.records.iter_from(&Id::Message(MessageId::new(code, 0)));
         all.map_while(move |(id, _)| match id {
-            Id::Message(it) if it.code() == code => Some(*it),
+            Id::Message(id) if id.code() == code => Some(*id),
             _ => None,
         })
     }
@@ -197,14 +208,15 @@ impl OnCallStore {
     /// Returns the latest start of an alert that is still in the firing which a message has shown.
     pub(crate) fn covers_until(&self, id: MessageId, message: &Message, hash: u64) -> Timestamp {
         let end = self.acknowledgements.end_by_id(&id.acknowledgement(), hash);
-        let revoked = end.filter(|it| !it.holds());
-        revoked.map_or(message.covers_until, |it| message.covers_until.max(it.at).max(it.seen_at))
+        let revoked = end.filter(|end| !end.holds());
+        revoked
+            .map_or(message.covers_until, |end| message.covers_until.max(end.at).max(end.seen_at))
     }
 
     /// Returns whether a heartbeat of this name has a record.
     pub(crate) fn has_heartbeat(&self, name: &str) -> bool {
         let next = self.records.iter_from(&Id::Heartbeat(name.into(), None)).next();
-        matches!(next, Some((Id::Heartbeat(it, _), _)) if **it == *name)
+        matches!(next, Some((Id::Heartbeat(found, _), _)) if **found == *name)
     }
 
     /// Returns the failure, if any, in each record of a heartbeat's unlisted senders.
@@ -242,7 +254,7 @@ impl OnCallStore {
     ) {
         let id = Id::Acknowledgement(new.id.clone());
         let expires_at =
-            self.get(&id).map_or(new.ends_at + self.retention.max(last_step), |it| it.expires_at);
+            self.get(&id).map_or(new.ends_at + self.retention.max(last_step), |old| old.expires_at);
         self.write(now, id, expires_at, Content::Acknowledgement(Arc::new(new.clone())));
     }
 
@@ -313,7 +325,7 @@ impl OnCallStore {
     /// Writes an override. All versions expire together, so no peer brings an ended one back.
     pub(crate) fn write_override(&mut self, now: Timestamp, new: Override) {
         let id = Id::Override(new.id.clone());
-        let expires_at = self.get(&id).map_or(new.ends_at + self.retention, |it| it.expires_at);
+        let expires_at = self.get(&id).map_or(new.ends_at + self.retention, |old| old.expires_at);
         self.write(now, id, expires_at, Content::Override(Arc::new(new)));
     }
 
@@ -321,7 +333,7 @@ impl OnCallStore {
     pub(crate) fn write_message(&mut self, now: Timestamp, id: MessageId, new: Option<Message>) {
         let (id, life) =
             (Id::Message(id), self.retention.clamp(MESSAGE_LIFE_MIN, ON_CALL_RETENTION));
-        let expires_at = self.get(&id).map_or(now + life, |it| it.expires_at);
+        let expires_at = self.get(&id).map_or(now + life, |old| old.expires_at);
         self.write(now, id, expires_at, Content::Message(new.map(Arc::new)));
     }
 
@@ -361,7 +373,7 @@ impl OnCallStore {
     }
 
     fn replace(&mut self, id: Id, record: Record, is_shared: bool) {
-        let old = self.get(&id).map(|it| it.content.clone());
+        let old = self.get(&id).map(|old| old.content.clone());
         self.shortened_silences +=
             usize::from(old.is_none() && matches!(id, Id::ShortenedSilence(_)));
         self.acknowledgements.insert(&id, &record.content);
@@ -381,15 +393,19 @@ impl OnCallStore {
     ) {
         let all = self.acknowledgements.naming(hash);
         // A reply is about the firing of its message, which may have ended before it was read.
-        let began = |it: &Acknowledgement| {
-            let message = self.messages.naming(hash).find(|(id, _)| id.acknowledgement() == it.id);
-            message.map_or(it.starts_at, |(_, message)| message.as_of)
+        let began = |acknowledgement: &Acknowledgement| {
+            let mut messages = self.messages.naming(hash);
+            let answered = messages.find(|(id, _)| id.acknowledgement() == acknowledgement.id);
+            answered.map_or(acknowledgement.starts_at, |(_, message)| message.as_of)
         };
-        let all = all.filter(|it| now < it.ends_at && !misses.contains(&began(it)));
-        let changed = all.filter_map(|it| {
-            let end = evidence.apply(self.acknowledgements.end(it, hash), began(it), now)?;
-            let expires_at = self.get(&Id::Acknowledgement(it.id.clone()))?.expires_at;
-            Some((Id::AcknowledgedFiring(hash, it.id.clone()), expires_at, end))
+        let affected = all.filter(|acknowledgement| {
+            now < acknowledgement.ends_at && !misses.contains(&began(acknowledgement))
+        });
+        let changed = affected.filter_map(|acknowledgement| {
+            let known = self.acknowledgements.end(acknowledgement, hash);
+            let end = evidence.apply(known, began(acknowledgement), now)?;
+            let expires_at = self.get(&Id::Acknowledgement(acknowledgement.id.clone()))?.expires_at;
+            Some((Id::AcknowledgedFiring(hash, acknowledgement.id.clone()), expires_at, end))
         });
         self.write_ends(now, changed.collect());
     }
@@ -407,12 +423,16 @@ impl OnCallStore {
         if self.messages.is_empty() {
             return;
         }
-        let all = self.messages.naming(hash).filter(|(id, it)| applies(self, *id, it));
-        let changed = all.filter_map(|(message, it)| {
-            let id = message.acknowledgement();
-            let id = self.acknowledgements.get(&id).is_none().then_some(id)?;
-            let end = evidence.apply(self.acknowledgements.end_by_id(&id, hash), it.as_of, now)?;
-            let expires_at = self.get(&Id::Message(message))?.expires_at;
+        let all = self.messages.naming(hash).filter(|(id, message)| applies(self, *id, message));
+        let changed = all.filter_map(|(message_id, message)| {
+            let id = message_id.acknowledgement();
+            let is_answered = self.acknowledgements.get(&id).is_some();
+            if is_answered {
+                return None;
+            }
+            let known = self.acknowledgements.end_by_id(&id, hash);
+            let end = evidence.apply(known, message.as_of, now)?;
+            let expires_at = self.get(&Id::Message(message_id))?.expires_at;
             Some((Id::AcknowledgedFiring(hash, id), expires_at, end))
         });
         self.write_ends(now, changed.collect());
@@ -432,82 +452,13 @@ impl OnCallStore {
         evidence: Evidence,
         applies: impl Fn(&Self, &Arc<str>, Count) -> bool,
     ) {
-        let all = self.counts(hash).filter(|it| applies(self, it.0, it.1));
-        let changed = all.filter_map(|it| Some((it.0.clone(), it.1.apply(evidence, now)?)));
+        let all = self.counts(hash).filter(|(receiver, count, _)| applies(self, receiver, *count));
+        let changed = all.filter_map(|(receiver, count, _)| {
+            Some((receiver.clone(), count.apply(evidence, now)?))
+        });
         for (receiver, count) in changed.collect::<Vec<_>>() {
             self.write_count(now, &receiver, hash, count);
         }
-    }
-
-    /// Merges a peer's record. `downtime` is the last time in which this member did not run.
-    /// Returns whether the record was stored as it is, and so is to be relayed.
-    pub(crate) fn merge(
-        &mut self,
-        now: Timestamp,
-        id: &Id,
-        theirs: Record,
-        downtime: &Range<Timestamp>,
-    ) -> bool {
-        if theirs.expires_at < now {
-            return false;
-        }
-        let Some(own) = self.get(id).filter(|it| it.expires_at > now) else {
-            return self.put(id.clone(), theirs, false);
-        };
-        let (merged, corrects_peer) = match (&own.content, &theirs.content) {
-            (Content::Count(own), Content::Count(other)) => {
-                let merged = own.merge(*other, now, downtime);
-                let is_earlier = other.since.is_some() && other.adopts(merged);
-                let corrects = is_earlier || merged.end_rank() > other.end_rank();
-                (Content::Count(merged), corrects)
-            }
-            (Content::Count(_), _) => return false,
-            // Two members have read the same reply, and somebody has ended its acknowledgement.
-            (Content::Acknowledgement(first), Content::Acknowledgement(second))
-                if first.starts_at != second.starts_at
-                    && own.timestamp > first.starts_at
-                    && first.ends_at < second.ends_at =>
-            {
-                (own.content.clone(), true)
-            }
-            (Content::Message(own), Content::Message(other)) => {
-                let merged = own.as_ref().zip(other.as_ref()).map(|(a, b)| Arc::new(a.merge(b)));
-                let corrects = merged != *other;
-                (Content::Message(merged), corrects)
-            }
-            (Content::AcknowledgedFiring(own), Content::AcknowledgedFiring(other)) => {
-                let merged = core::cmp::max_by_key(*own, *other, |it| it.rank());
-                (Content::AcknowledgedFiring(merged), merged != *other)
-            }
-            (Content::Responder(own), Content::Responder(other)) => {
-                let merged = core::cmp::max_by_key(*own, *other, |responder| responder.rank());
-                (Content::Responder(merged), merged != *other)
-            }
-            _ => return self.put(id.clone(), theirs, false),
-        };
-        let is_newer = theirs.wins_over(own);
-        // Members start and end a count at about the same time. Each gets the versions of the
-        // others, so they agree on one without writing another.
-        let is_running = |it: &Content| matches!(it, Content::Count(Count { since: Some(_), .. }));
-        let is_concurrent = matches!(own.content, Content::Count(_))
-            && is_running(&own.content) == is_running(&theirs.content)
-            && now.since(own.timestamp.min(theirs.timestamp)) < POST_SPREAD;
-        if merged == theirs.content && (is_newer || is_concurrent && merged != own.content) {
-            self.replace(id.clone(), theirs, false);
-            return true;
-        }
-        // The peer's version would otherwise win wherever records are merely passed on.
-        if merged != own.content || corrects_peer && is_newer && !is_concurrent {
-            let at = next(own.timestamp.max(theirs.timestamp));
-            let latest = own.expires_at.max(theirs.expires_at);
-            let expires_at = match merged {
-                Content::Count(Count { since: None, .. }) => latest.min(now + self.retention),
-                Content::Count(_) => latest.max(now + ON_CALL_RETENTION / 2),
-                _ => latest,
-            };
-            self.write(at, id.clone(), expires_at, merged);
-        }
-        false
     }
 
     /// Removes the expired records among about `count` after an ID. Returns where to continue.
@@ -520,14 +471,21 @@ impl OnCallStore {
             if !stays {
                 let (acknowledgements, messages, overrides, manual, responders) =
                     &mut *index.borrow_mut();
-                acknowledgements.remove(id);
-                messages.insert(id, &Content::Message(None));
                 match id {
+                    Id::Acknowledgement(_) | Id::AcknowledgedFiring(..) => {
+                        acknowledgements.remove(id)
+                    }
+                    Id::Message(_) => messages.insert(id, &Content::Message(None)),
                     Id::Override(id) => overrides.remove(id),
                     Id::ManualEscalation(id) => manual.remove(id),
                     Id::Responder(hash, receiver) => responders.remove(*hash, receiver),
                     Id::ShortenedSilence(_) => has_removed_silence.set(true),
-                    _ => {}
+                    // These have no index.
+                    Id::Count(..)
+                    | Id::Handoff(_)
+                    | Id::Heartbeat(..)
+                    | Id::Notice(..)
+                    | Id::Sender(..) => {}
                 }
             }
             stays
@@ -546,7 +504,7 @@ impl OnCallStore {
 
     fn index(&mut self) {
         self.acknowledgements = Acknowledgements::default();
-        for (id, record) in self.records.iter().take_while(|it| !matches!(it.0, Id::Count(..))) {
+        for (id, record) in self.records.iter().take_while(|(id, _)| !matches!(id, Id::Count(..))) {
             self.acknowledgements.insert(id, &record.content);
         }
         for (id, record) in self.records.clone().iter_from(&Id::Message(MessageId(0))) {
@@ -557,14 +515,26 @@ impl OnCallStore {
 
     /// Indexes a record of a kind from [`Id::Message`] on, and ignores any other.
     fn index_later(&mut self, id: &Id, content: &Content) {
+        // A message leaves its index even if the new version is unreadable.
         self.messages.insert(id, content);
-        match (id, content) {
-            (_, Content::Override(it)) => self.overrides.insert(it.clone()),
-            (_, Content::ManualEscalation(it)) => self.manual.insert(it),
-            (Id::Responder(hash, receiver), Content::Responder(responder)) => {
-                self.responders.insert(*hash, receiver, *responder);
+        match content {
+            Content::Override(replacement) => self.overrides.insert(replacement.clone()),
+            Content::ManualEscalation(request) => self.manual.insert(request),
+            Content::Responder(responder) => {
+                if let Id::Responder(hash, receiver) = id {
+                    self.responders.insert(*hash, receiver, *responder);
+                }
             }
-            _ => {}
+            Content::Acknowledgement(_)
+            | Content::AcknowledgedFiring(_)
+            | Content::Count(_)
+            | Content::Handoff(..)
+            | Content::Heartbeat(_)
+            | Content::Message(_)
+            | Content::Notice
+            | Content::Sender(_)
+            | Content::ShortenedSilence(_)
+            | Content::Unknown => {}
         }
     }
 }

@@ -51,31 +51,38 @@ fn accept(
     draft: &AcknowledgementDraft,
     store: &Store,
 ) -> Result<Acknowledgement, AcknowledgementError> {
-    let alerts = store.iter().map(|(_, it)| it);
+    let alerts = store.iter().map(|(_, entry)| entry);
     draft.accept(at(10), &AcknowledgementSettings::default(), alerts, "id".into())
 }
 
-fn encode(it: &Acknowledgement) -> (nflog::Key, nflog::Entry) {
-    let record = Record::new(at(10), at(20), Content::Acknowledgement(Arc::new(it.clone())));
-    (Id::Acknowledgement(it.id.clone()).encode(), record.encode())
+fn encode(acknowledgement: &Acknowledgement) -> (nflog::Key, nflog::Entry) {
+    let record =
+        Record::new(at(10), at(20), Content::Acknowledgement(Arc::new(acknowledgement.clone())));
+    (Id::Acknowledgement(acknowledgement.id.clone()).encode(), record.encode())
 }
 
 fn read_sample(sample: &str) -> OnCallStore {
     let bytes = mesh::from_hex(&sample.replace('\n', ""));
     let entries = mesh::nflog_records(&bytes)
-        .map(|it| nflog::wire::from_wire(it.expect("a record")).expect("valid"));
+        .map(|record| nflog::wire::from_wire(record.expect("a record")).expect("valid"));
     OnCallStore::extract(&mut entries.collect(), Duration::ZERO)
 }
 
 #[test]
 fn overrides_group_counts_and_failed_jobs_in_format_1_are_read_and_expire() {
     let mut records = read_sample(include_str!("../../testdata/on_call/schedules-format-1.hex"));
-    let it = records.overrides().get("id").expect("an override");
-    assert_eq!([&*it.schedule, &it.person, &it.created_by], ["db", "bob", "ann"]);
-    assert_eq!([it.created_at, it.starts_at, it.ends_at], [0, 10, 20].map(at));
+    let replacement = records.overrides().get("id").expect("an override");
+    assert_eq!(
+        [&*replacement.schedule, &replacement.person, &replacement.created_by],
+        ["db", "bob", "ann"]
+    );
+    assert_eq!(
+        [replacement.created_at, replacement.starts_at, replacement.ends_at],
+        [0, 10, 20].map(at)
+    );
     let count = records.count("chat", 7).expect("a count");
-    assert_eq!([5, 6].map(|it| count.group_start(at(it))), [2, 6].map(at));
-    let job = records.get(&Id::Heartbeat("job".into(), None)).map(|it| &it.content);
+    assert_eq!([5, 6].map(|own| count.group_start(at(own))), [2, 6].map(at));
+    let job = records.get(&Id::Heartbeat("job".into(), None)).map(|record| &record.content);
     assert_eq!(
         job,
         Some(&Content::Heartbeat(heartbeat::Sign::Failed {
@@ -94,9 +101,9 @@ fn records_in_format_1_are_read() {
     let records = read_sample(include_str!("../../testdata/on_call/format-1.hex"));
     let (store, index) = (store(2), records.acknowledgements());
     let [first, second] = [0, 1].map(|id| store.get(crate::id::AlertId(id)).expect("stored"));
-    let found = index.active(first.nflog_hash, &first.alert, at(30)).expect("acknowledged");
+    let found = index.active(first.nflog_hash, at(30)).expect("acknowledged");
     assert_eq!(**found, accept(&draft(), &store).expect("valid"));
-    assert_eq!(index.active(second.nflog_hash, &second.alert, at(30)), None, "it has resolved");
+    assert_eq!(index.active(second.nflog_hash, at(30)), None, "it has resolved");
     let count = records.count("chat", first.nflog_hash);
     assert_eq!(count, Some(Count { not_before: at(0), since: Some(at(5)), ..Count::default() }));
 }
@@ -140,10 +147,12 @@ fn count() -> impl Strategy<Value = Count> {
 
 #[test]
 fn the_end_of_a_firing_is_read_and_written_with_the_fields_of_later_versions() {
-    let times = [("ended", 1), ("seen", 2)].map(|(name, it)| (name, Value::Int(at(it).as_nanos())));
+    let times =
+        [("ended", 1), ("seen", 2)].map(|(name, second)| (name, Value::Int(at(second).as_nanos())));
     let texts = [("cause", "expired"), ("status", "revoked"), ("later", "kept")];
-    let fields = texts.map(|(name, it)| (name, Value::Str(it.into()))).into_iter().chain(times);
-    let fields = fields.chain([("format", Value::Int(1))]).map(|(name, it)| (name.into(), it));
+    let fields = texts.map(|(name, text)| (name, Value::Str(text.into()))).into_iter().chain(times);
+    let fields =
+        fields.chain([("format", Value::Int(1))]).map(|(name, value)| (name.into(), value));
     let sample = nflog::Entry::new(at(2), at(9), vec![], vec![], fields.collect());
     let record = Record::decode(&Id::AcknowledgedFiring(1, "id".into()), &sample);
     let end = End { at: at(1), seen_at: at(2), cause: Cause::Expired, status: Status::Revoked };
@@ -157,7 +166,7 @@ fn diverge(events: &[(usize, u8, i64)]) -> [OnCallStore; 3] {
     let mut members: [OnCallStore; 3] = Default::default();
     members
         .iter_mut()
-        .for_each(|it| it.write_acknowledgement(at(10), &acknowledgement, Duration::ZERO));
+        .for_each(|member| member.write_acknowledgement(at(10), &acknowledgement, Duration::ZERO));
     for (second, &(member, kind, age)) in (11..).zip(events) {
         let (now, then, own) = (at(second), at(second - age), &mut members[member]);
         let count = own.count(&chat, hash).unwrap_or_default();
@@ -198,8 +207,8 @@ proptest! {
         let mut members = diverge(&events);
         let mut round = || [0, 1, 2].map(|from| gossip(&mut members, from, at(100)));
         prop_assert!((0..10).any(|_| round() == [false; 3]));
-        let all = members.each_ref().map(|it| it.acknowledgements());
-        let is_active = all.map(|all| all.iter().all(|it| all.is_active(it, at(100))));
+        let all = members.each_ref().map(|member| member.acknowledgements());
+        let is_active = all.map(|all| all.iter().all(|one| all.is_active(one, at(100))));
         prop_assert_eq!(is_active, [is_active[0]; 3]);
     }
 
@@ -245,7 +254,7 @@ fn only_what_has_ended_follows_the_data_retention() {
         records.len()
     });
     assert_eq!(left, [3, 2, 2, 1]);
-    assert_eq!(records.count(&chat, 2).and_then(|it| it.since), Some(at(10)));
+    assert_eq!(records.count(&chat, 2).and_then(|count| count.since), Some(at(10)));
 }
 
 #[test]
@@ -258,8 +267,8 @@ fn concurrent_counts_converge_without_further_broadcasts() {
     }
     (0..3).rev().for_each(|from| _ = gossip(&mut members, from, at(11)));
     for mut member in members {
-        assert_eq!(member.count(&chat, 1).and_then(|it| it.since), Some(at(10)));
-        assert!(core::iter::from_fn(|| member.poll()).all(|it| !it.is_shared));
+        assert_eq!(member.count(&chat, 1).and_then(|count| count.since), Some(at(10)));
+        assert!(core::iter::from_fn(|| member.poll()).all(|change| !change.is_shared));
     }
 }
 
@@ -268,13 +277,13 @@ fn the_later_reading_of_a_reply_wins_unless_the_earlier_one_was_ended() {
     let first = accept(&draft(), &store(1)).expect("valid");
     let id = Id::Acknowledgement(first.id.clone());
     let record = |written, starts, ends| {
-        let it = Acknowledgement { starts_at: at(starts), ends_at: at(ends), ..first.clone() };
-        Record::new(at(written), at(9000), Content::Acknowledgement(Arc::new(it)))
+        let read = Acknowledgement { starts_at: at(starts), ends_at: at(ends), ..first.clone() };
+        Record::new(at(written), at(9000), Content::Acknowledgement(Arc::new(read)))
     };
     for (own, ends_at) in [(record(10, 10, 110), 113), (record(12, 10, 12), 12)] {
         let mut records = OnCallStore::default();
-        for it in [own, record(13, 13, 113)] {
-            records.merge(at(14), &id, it, &(at(0)..at(0)));
+        for version in [own, record(13, 13, 113)] {
+            records.merge(at(14), &id, version, &(at(0)..at(0)));
         }
         let merged = records.acknowledgements().get(&first.id).expect("stored");
         assert_eq!(merged.ends_at, at(ends_at));

@@ -18,7 +18,7 @@ use crate::{
 #[doc(hidden)]
 pub fn parse_shift_time(text: &str, zone: &str) -> Result<Timestamp, String> {
     let Some(local) = parse_local(text) else {
-        return parse_printed_time(text).map(|it| it.at).ok_or_else(|| {
+        return parse_printed_time(text).map(|stamp| stamp.at).ok_or_else(|| {
             format!(
                 "{text:?} is not a valid time; write for example 2027-01-04T09:00 or \
                  2027-01-04T09:00:00+01:00"
@@ -34,10 +34,10 @@ pub fn parse_shift_time(text: &str, zone: &str) -> Result<Timestamp, String> {
 #[doc(hidden)]
 pub fn parse_printed_time(text: &str) -> Option<Stamp> {
     const WEEKDAYS: [&str; 7] = ["Thu ", "Fri ", "Sat ", "Sun ", "Mon ", "Tue ", "Wed "];
-    let weekday = WEEKDAYS.iter().position(|it| text.starts_with(it));
-    let text = &text[weekday.map_or(0, |it| WEEKDAYS[it].len())..];
+    let weekday = WEEKDAYS.iter().position(|name| text.starts_with(name));
+    let text = &text[weekday.map_or(0, |index| WEEKDAYS[index].len())..];
     let day = || Some(parse_local(text.get(.."2027-01-04".len())?)? / 86_400 % 7);
-    if weekday.is_some_and(|it| day() != Some(it as i64)) {
+    if weekday.is_some_and(|index| day() != Some(index as i64)) {
         return None;
     }
     let (minutes, zone) = text.split_at_checked("2027-01-04 09:00".len())?;
@@ -46,7 +46,7 @@ pub fn parse_printed_time(text: &str) -> Option<Stamp> {
 
 /// Formats a time to the minute on the clock of a location, as `2027-01-04T09:00`.
 pub(crate) fn format_local(at: Timestamp, location: &Location) -> String {
-    let utc = at.parts().0;
+    let (utc, _) = at.parts();
     let mut text = utc_millis(Timestamp::from_parts(utc + location.offset_seconds(utc), 0));
     text.truncate("2027-01-04T09:00".len());
     text
@@ -56,5 +56,6 @@ pub(crate) fn format_local(at: Timestamp, location: &Location) -> String {
 pub(crate) fn parse_local(text: &str) -> Option<i64> {
     let parse = |rest| parse_rfc3339(&format!("{}{rest}Z", text.replacen(' ', "T", 1))).ok();
     let time = ["", ":00", "T00:00:00"].into_iter().find_map(parse)?.at;
-    (Timestamp::EPOCH..Timestamp::MAX).contains(&time).then(|| time.parts().0)
+    let (seconds, _) = time.parts();
+    (Timestamp::EPOCH..Timestamp::MAX).contains(&time).then_some(seconds)
 }

@@ -37,7 +37,7 @@ impl View {
 
     /// Returns the active acknowledgement of an alert that fires.
     pub fn acknowledgement(&self, entry: &Entry, now: Timestamp) -> Option<&Arc<Acknowledgement>> {
-        let active = self.acknowledgements().active(entry.nflog_hash, &entry.alert, now);
+        let active = self.acknowledgements().active(entry.nflog_hash, now);
         active.filter(|_| !entry.alert.is_resolved(now))
     }
 

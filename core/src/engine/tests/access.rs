@@ -227,8 +227,10 @@ fn a_team_escalates_only_its_own_alerts_in_its_own_name() {
     alerts.iter().for_each(|it| rig.post(it, None));
     let all = || vec![set(&[("alertname", Op::Equal, "A")])];
     rig.call_as("sam", acknowledge(all())).expect("an admin may");
-    let escalate =
-        |sets| Request::Escalate(EscalationDraft::new(sets, "forged".into(), "".into()).into());
+    let escalate = |sets| {
+        let selection = AcknowledgementDraft::new(sets, "forged".into(), "".into(), None);
+        Request::Escalate(EscalationDraft { selection, receiver: None }.into())
+    };
     assert!(matches!(rig.call_as("ann", escalate(all())), Err(RequestError::Forbidden(_))));
     rig.call_as("ann", escalate(vec![set(&[("team", Op::Equal, "ops")])])).expect("it is hers");
     let [ops, web] = alerts.map(|it| Labels::from_pairs(it).nflog_hash());

@@ -62,19 +62,24 @@ impl<'a> Schedule<'a> {
         }
         let is_help =
             |step: &&Ahead<'_>| author.is_none_or(|author| !self.pages_only(step.receiver, author));
-        let next =
-            ahead.iter().filter(is_help).min_by_key(|it| (it.was_reached, it.wait, it.moved))?;
-        let passed = ahead.iter().filter(|it| it.wait < next.wait);
-        let from = passed.map(|it| it.moved.to).fold(next.moved.to, Ord::min);
-        let receivers = ahead.iter().filter(|it| it.wait == next.wait);
-        let receivers = sorted(receivers.map(|it| it.receiver.clone()).collect());
+        let next = ahead
+            .iter()
+            .filter(is_help)
+            .min_by_key(|step| (step.was_reached, step.wait, step.moved))?;
+        let passed = ahead.iter().filter(|step| step.wait < next.wait);
+        let from = passed.map(|step| step.moved.to).fold(next.moved.to, Ord::min);
+        let receivers = ahead.iter().filter(|step| step.wait == next.wait);
+        let receivers = sorted(receivers.map(|step| step.receiver.clone()).collect());
         Some((receivers, Move { from, ..next.moved }))
     }
 
     /// Returns the manual escalation that has made a step of an alert due, itself or through the
     /// alert whose count it has taken over.
     pub(crate) fn request_of(&self, hash: u64, step: &DueStep) -> Option<&'a ManualEscalation> {
-        let manual = Some(self.records.manual_escalations()).filter(|it| it.len() > 0)?;
+        let manual = self.records.manual_escalations();
+        if manual.is_empty() {
+            return None;
+        }
         if step.is_responder {
             let requests = manual.since(hash, Timestamp::EPOCH).map(|(_, request)| &**request);
             let own = requests.filter(|request| request.receiver.as_ref() == Some(&step.receiver));
@@ -82,11 +87,12 @@ impl<'a> Schedule<'a> {
         }
         let counts = self.records.counts(hash).filter_map(|(_, count, _)| {
             let own = self.start(hash, count.since?);
-            Some([Some((hash, own)), count.inherited(own).map(|it| (it.alert, it.to))])
+            Some([Some((hash, own)), count.inherited(own).map(|moved| (moved.alert, moved.to))])
         });
         let all = counts.flatten().flatten().flat_map(|(alert, start)| manual.since(alert, start));
-        let own = all.filter(|(it, _)| it.to == step.position);
-        own.map(|it| &*it.1).max_by_key(|it| (it.at, &it.id)).filter(|_| !step.is_first())
+        let own = all.filter(|(moved, _)| moved.to == step.position);
+        let requests = own.map(|(_, request)| &**request);
+        requests.max_by_key(|request| (request.at, &request.id)).filter(|_| !step.is_first())
     }
 
     /// Returns a step for each active responder of an alert. Like the page of a person on call, it
@@ -129,7 +135,8 @@ impl<'a> Schedule<'a> {
     fn pages_only(&self, receiver: &Arc<str>, person: &str) -> bool {
         let roster = self.roster();
         let mut chain = roster.selected(receiver, self.now).chain([receiver]);
-        roster.paged_by(receiver, self.now).person.is_some_and(|it| it.eq_ignore_ascii_case(person))
+        let paged = roster.paged_by(receiver, self.now).person;
+        paged.is_some_and(|paged| paged.eq_ignore_ascii_case(person))
             && chain.all(|name| !self.escalations.team_channels.contains(name))
     }
 
@@ -147,10 +154,11 @@ impl<'a> Schedule<'a> {
                 count.since.or(count.ended_since.filter(|_| alert.is_resolved(self.now)))?;
             let is_unattended = self.start(*hash, since) <= self.now.min(alert.ends_at.at);
             let mut own = self.escalations.matching(source, &alert.labels);
-            (is_unattended && own.any(|it| core::ptr::eq(it, escalation)))
+            (is_unattended && own.any(|matching| core::ptr::eq(matching, escalation)))
                 .then(|| self.progress(*hash, (count, since), escalation))
         };
-        let furthest = group.filter_map(of_member).max_by_key(|it| it.position).unwrap_or_default();
+        let furthest =
+            group.filter_map(of_member).max_by_key(|member| member.position).unwrap_or_default();
         // The alert's own count starts now, so all of the way is its lead.
         Progress { lead: furthest.position, ..furthest }
     }
@@ -171,7 +179,8 @@ impl<'a> Schedule<'a> {
             sorted(self.records.acknowledgements().periods(hash, self.now).collect())
         {
             if start <= from {
-                reached = reached.max(from.since(during(start..=from).1));
+                let (_, origin) = during(start..=from);
+                reached = reached.max(from.since(origin));
             }
             start = start.max(until);
         }

@@ -62,11 +62,20 @@ impl Sign {
     /// is ordered by whether the `other` record `has_won`, which clock skew does not affect.
     pub(crate) fn merge(&self, other: &Self, has_won: bool) -> Self {
         match (self, other) {
-            (Self::Beat(a), Self::Beat(b)) => Self::Beat(*a.max(b)),
-            (Self::Configured(a), Self::Configured(b)) => Self::Configured(*a.min(b)),
+            // A beat at any member shows that the job runs.
+            (Self::Beat(own), Self::Beat(theirs)) => Self::Beat(*own.max(theirs)),
+            // A member that joins later must not delay the first timeout.
+            (Self::Configured(own), Self::Configured(theirs)) => Self::Configured(*own.min(theirs)),
+            // The time of the configuration matters only until the job reports.
             (Self::Configured(_), sign) | (sign, Self::Configured(_)) => sign.clone(),
-            _ if has_won => other.after(self),
-            _ => self.after(other),
+            // The last report says whether the job has failed.
+            (Self::Failed { .. }, _) | (_, Self::Failed { .. }) => {
+                if has_won {
+                    other.after(self)
+                } else {
+                    self.after(other)
+                }
+            }
         }
     }
 
@@ -93,7 +102,10 @@ impl Sign {
             // The later timestamp wins a merge, also on members that only pass records on. This
             // one is on the first day of 1970, so that it loses to every beat, and is the later
             // the earlier the heartbeat was configured.
-            Self::Configured(at) => Timestamp::from_micros((1 << 34) - at.parts().0),
+            Self::Configured(at) => {
+                let (seconds, _) = at.parts();
+                Timestamp::from_micros((1 << 34) - seconds)
+            }
         };
         Record::new(timestamp, now + ON_CALL_RETENTION, Content::Heartbeat(self.clone()))
     }

@@ -98,7 +98,9 @@ impl HeartbeatStatus {
         };
         let period = match &heartbeat.period {
             Period::Schedule(schedule) => format!("the schedule is {}", schedule.describe()),
-            period => format!("the timeout is {}", format_prometheus(period.tolerance())),
+            period @ (Period::Switch | Period::Timeout(_)) => {
+                format!("the timeout is {}", format_prometheus(period.tolerance()))
+            }
         };
         let event = format!("{IS_MISSING}: late since {}", utc_millis(self.timeout_at()));
         let description = format!("No beat since {since}; {period}.");

@@ -113,7 +113,7 @@ fn own_length(piece: &str, listed: &ListedValues) -> usize {
     let (Some(first), Some(last)) = (piece.find('?'), piece.rfind('?')) else { return piece.len() };
     let is_listed = |end: &usize| match ending(&piece[..*end], listed) {
         Ending::Result { pair, .. } => listed.has_pair(pair),
-        _ => listed.has_pair(&piece[..*end]),
+        Ending::Value | Ending::Ambiguous { .. } => listed.has_pair(&piece[..*end]),
     };
     [piece.len(), last].into_iter().find(is_listed).unwrap_or(first)
 }
@@ -125,18 +125,21 @@ fn ending<'a>(whole: &'a str, listed: &ListedValues) -> Ending<'a> {
     };
     let statement = Statement::of_segment(status);
     let (name, value) = decode_pair(pair);
-    let counts = value.is_empty()
+    let is_appended = value.is_empty()
         || name == "instance"
         || listed.has_pair(pair)
         || is_among(APPENDED_FAILURES, status);
     let is_usual = statement.claim == Claim::Start
         || status == "log"
         || status.parse::<u8>().is_ok_and(|status| status > 0);
-    match statement.claim {
-        Claim::Unknown => Ending::Value,
-        _ if counts => Ending::Result { pair, statement },
-        _ if is_usual && !whole.ends_with('/') => Ending::Ambiguous { pair, status },
-        _ => Ending::Value,
+    if statement.claim == Claim::Unknown {
+        Ending::Value
+    } else if is_appended {
+        Ending::Result { pair, statement }
+    } else if is_usual && !whole.ends_with('/') {
+        Ending::Ambiguous { pair, status }
+    } else {
+        Ending::Value
     }
 }
 

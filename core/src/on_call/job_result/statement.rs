@@ -109,7 +109,9 @@ impl Statements {
             Statement { claim: kind.read(value), text: format!("{name}={}", quoted(value)) };
         match kind {
             FieldKind::Service => keep_stronger(&mut self.service_result, statement),
-            _ => self.add(statement),
+            FieldKind::Exit | FieldKind::Flag | FieldKind::Http | FieldKind::Status => {
+                self.add(statement)
+            }
         }
     }
 

@@ -11,8 +11,10 @@ fn read(kind: &str, hash: &str, times: &[(&str, i64)], texts: &[(&str, &str)]) -
         Key { group_key: kind.into(), receiver: "x".into(), integration: hash.into(), index: 0 };
     let mut entry = Entry::of_nothing(Timestamp::EPOCH, Timestamp::MAX);
     let numbers = times.iter().chain(&[("format", 1)]);
-    entry.receiver_data.extend(numbers.map(|it| (it.0.into(), Value::Int(it.1))));
-    entry.receiver_data.extend(texts.iter().map(|it| (it.0.into(), Value::Str(it.1.into()))));
+    entry.receiver_data.extend(numbers.map(|&(name, number)| (name.into(), Value::Int(number))));
+    entry
+        .receiver_data
+        .extend(texts.iter().map(|&(name, text)| (name.into(), Value::Str(text.into()))));
     let id = Id::decode(&key).expect("a known key");
     let record = Record::decode(&id, &entry);
     assert_eq!((id.encode(), record.encode()), (key, entry));
@@ -45,10 +47,14 @@ fn a_manual_escalation_is_read_and_written_with_and_without_positions() {
     ];
     for (count, [first, second]) in [(5, [[32, 0, 0], [16, 0, 0]]), (7, [[32, 2, 4], [16, 3, 5]])] {
         let content = read("campana/manual-escalation", "-", &[("at", 7)], &texts[..count]);
-        let Content::ManualEscalation(it) = &content else { panic!("{content:?}") };
-        assert_eq!((&*it.created_by, &*it.comment, it.at.as_nanos()), ("ann", "help", 7));
-        let nanos = |it: Move| [it.lead, it.from, it.to].map(|it| it.as_nanos());
-        let moves = Vec::from_iter(it.moves.iter().map(|it| (it.0, nanos(it.1))));
+        let Content::ManualEscalation(request) = &content else { panic!("{content:?}") };
+        assert_eq!(
+            (&*request.created_by, &*request.comment, request.at.as_nanos()),
+            ("ann", "help", 7)
+        );
+        let nanos =
+            |moved: Move| [moved.lead, moved.from, moved.to].map(|duration| duration.as_nanos());
+        let moves = Vec::from_iter(request.moves.iter().map(|&(hash, moved)| (hash, nanos(moved))));
         assert_eq!(moves, [(1, first), (10, second)]);
     }
 }
@@ -89,7 +95,7 @@ fn an_inherited_escalation_is_read_and_written() {
     let content = read("campana/escalation", hash, &times, &[("group-moved-for", hash)]);
     let [to, since, own] = [1, 2, 3].map(Timestamp::from_nanos);
     let group = GroupStart { since, own, moved: Some(MovedStart { to, alert: 10 }) };
-    assert!(matches!(content, Content::Count(it) if it.group == Some(group)), "{content:?}");
+    assert!(matches!(content, Content::Count(count) if count.group == Some(group)), "{content:?}");
 }
 
 #[test]

@@ -78,7 +78,7 @@ fn add_escalation<'a>(
     let now = cx.state.now.wall;
     let recipient = schedule.recipient(source, &plan.log_key.receiver, None);
     for copy in plan.notification.alerts.iter().filter(|copy| !copy.resolved) {
-        if let Some(active) = cx.records.acknowledgements().active(copy.hash, &copy.alert, now) {
+        if let Some(active) = cx.records.acknowledgements().active(copy.hash, now) {
             news.acknowledged.push((copy.hash, active.created_by.clone()));
         }
         let Some(source) = source else { continue };

@@ -272,7 +272,7 @@ fn describe_open(cx: &Context<'_>, schedule: &str) -> String {
     });
     let names = open.iter().take(LISTED_MAX).map(|entry| {
         let name = subject_of(&entry.alert.labels);
-        match cx.records.acknowledgements().active(entry.nflog_hash, &entry.alert, now.wall) {
+        match cx.records.acknowledgements().active(entry.nflog_hash, now.wall) {
             Some(active) => format!("{name} (acknowledged by {})", printable(&active.created_by)),
             None => name,
         }
