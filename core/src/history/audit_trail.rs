@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{HistoryFilter, Record, RecordedHistory, audit::AuditRecord, detail::Detail};
+use super::{HistoryFilter, RecordedHistory, audit::AuditRecord, detail::Detail};
 use crate::time::Timestamp;
 
 impl RecordedHistory {
@@ -10,10 +10,9 @@ impl RecordedHistory {
     /// read with [`read`](Self::read).
     pub fn audit_trail(&self, query: &HistoryFilter) -> Vec<(Timestamp, &AuditRecord)> {
         let period = query.since..=query.until.unwrap_or(Timestamp::MAX);
-        let records = (0..self.begun.len()).flat_map(|file| self.records(file));
-        let trail = records.filter_map(|(_, record)| match record {
-            Record::Detail(at, Detail::Audit(record)) if period.contains(&at) => Some((at, record)),
-            _ => None,
+        let within = self.details().filter(|(at, _)| period.contains(at));
+        let trail = within.filter_map(|(at, detail)| {
+            if let Detail::Audit(record) = detail { Some((at, record)) } else { None }
         });
         trail.collect()
     }

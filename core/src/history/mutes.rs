@@ -140,7 +140,7 @@ impl RecordedHistory {
     fn lasting_mutes(&self, time: Timestamp) -> BTreeMap<u64, BTreeMap<&MuteCause, Timestamp>> {
         let mut lasting = BTreeMap::<u64, BTreeMap<_, _>>::new();
         let hash_of = |alert: u32| self.alerts[alert as usize].0.nflog_hash();
-        for (_, record) in (0..self.begun.len()).flat_map(|file| self.records(file)) {
+        for (_, record) in (0..self.file_count()).flat_map(|file| self.records(file)) {
             match record {
                 Record::Detail(at, Detail::Muted(cause, hashes)) if at < time => {
                     for hash in hashes {

@@ -277,7 +277,7 @@ fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[u32])
 
 impl RecordedHistory {
     pub(crate) fn details(&self) -> impl Iterator<Item = (Timestamp, &Detail)> {
-        let records = (0..self.begun.len()).flat_map(|file| self.records(file));
+        let records = (0..self.file_count()).flat_map(|file| self.records(file));
         records.filter_map(|(_, record)| match record {
             Record::Detail(at, detail) => Some((at, detail)),
             Record::Event(_) => None,

@@ -364,6 +364,11 @@ impl RecordedHistory {
             if self.updates.contains(&(event.at, alert, words.number)))
     }
 
+    /// Returns the number of files that were read.
+    pub(crate) const fn file_count(&self) -> usize {
+        self.begun.len()
+    }
+
     fn events_of(&self, file: usize) -> &[Event] {
         let end = self.begun.get(file + 1).map_or(self.events.len(), |next| next.first);
         &self.events[self.begun[file].first..end]

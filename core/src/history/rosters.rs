@@ -23,7 +23,7 @@ impl RecordedHistory {
     /// Returns the periods of the recorded configurations, in the order of the records.
     pub(crate) fn rosters(&self) -> Vec<RecordedRoster> {
         let mut all = Vec::new();
-        for file in 0..self.begun.len() {
+        for file in 0..self.file_count() {
             let end = self.spans.get(file + 1).map_or(Timestamp::MAX, |next| next.began);
             let (overrides, first, mut flags) =
                 (self.overrides_in(file), all.len(), Text::default());

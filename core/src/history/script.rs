@@ -141,7 +141,7 @@ impl Script {
         let (first, known) = builder.open(file);
         builder.not_before = first.wall;
         let mut ends = first.wall;
-        for file in file..history.begun.len() {
+        for file in file..history.file_count() {
             if history.spans[file].began > until {
                 break;
             }

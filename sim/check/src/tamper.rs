@@ -134,7 +134,7 @@ fn remove(run: &mut Run<'_>, webhook: usize, alert: usize, during: Span) {
             // The rest must not give the removal away.
             if it.firing.is_empty() {
                 (it.status, it.reason) = ("resolved".into(), "all alerts resolved".into());
-            } else if it.resolved.is_empty() && it.is_good_news() {
+            } else if it.resolved.is_empty() && it.only_resolves() {
                 it.reason = "new alerts added".into();
             }
         }

@@ -134,7 +134,7 @@ impl Service for PushoverConfig {
         // The same values as the default template.
         let urgency = if context.is_firing() { EMERGENCY } else { "0" };
         // A partial recovery must not wake a person, whose shift may have ended.
-        let is_quiet = context.is_good_news_for_person() && self.priority == DEFAULT_PRIORITY;
+        let is_quiet = context.only_resolves_for_person() && self.priority == DEFAULT_PRIORITY;
         let priority = if is_quiet { "0" } else { &self.priority };
         let priority = render.optional("priority", priority, urgency);
         let is_emergency = priority == EMERGENCY;

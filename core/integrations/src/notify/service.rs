@@ -247,7 +247,7 @@ impl<'a> AttemptContext<'a> {
     }
 
     /// Returns whether the notification is for a person's own channel and asks for no reaction.
-    pub(super) fn is_good_news_for_person(&self) -> bool {
+    pub(super) fn only_resolves_for_person(&self) -> bool {
         self.news.is_for_person && !self.needs_attention()
     }
 

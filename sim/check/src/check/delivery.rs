@@ -37,7 +37,7 @@ fn siblings(facts: &Facts<'_>, found: &mut Findings) {
             .all(|old| old.at >= it.at || facts.is_confirmed(old));
         // One that has waited for its service has the alerts that arrived since its flush.
         let has_waited = path.may_wait_for_service(decided.widened(facts.lateness(), 0.0));
-        if !is_first || has_waited || it.is_good_news() {
+        if !is_first || has_waited || it.only_resolves() {
             continue;
         }
         let others = facts.schedule.webhooks_of(facts.role(it.webhook));

@@ -37,7 +37,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         let mut earlier = facts.attempts(it.webhook, path.alert).filter(|other| other.at < it.at);
         // So does a follow-up to one number, with those that the other numbers have.
         let is_shared = |other| facts.shown(other, path.alert, it.at).is_some();
-        let is_listed = (it.is_good_news() || facts.other_numbers(it.webhook).any(is_shared))
+        let is_listed = (it.only_resolves() || facts.other_numbers(it.webhook).any(is_shared))
             && earlier.any(|it| it.fires(path.alert));
         let (name, holds) = if path.state.acknowledged.must.covers(decided) {
             ("escalation: an acknowledged alert has no step", false)

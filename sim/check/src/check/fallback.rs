@@ -126,7 +126,7 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
             // A first notification says that the alert is pending, whatever the webhook shows.
             let tried = facts.attempts(primary, alert).find(is_own).filter(|it| {
                 (!it.response.is_success() || facts.has_failed_receipt(it))
-                    && !it.is_good_news()
+                    && !it.only_resolves()
                     && (lacks(it.at) || it.reason == FIRST && !it.is_summary)
             });
             // It can also wait behind a rate limit, or go to a wrong address.

@@ -53,7 +53,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                         .filter(|old| old.at >= known)
                         .all(|old| old.rings_until.is_some() && !old.is_lost)
             };
-            let firing = own.clone().filter(|it| !it.is_summary && !it.is_good_news());
+            let firing = own.clone().filter(|it| !it.is_summary && !it.only_resolves());
             let counted: Vec<_> = firing.filter(|it| is_first(it)).collect();
             spaced(facts, "limit: the excess is not sent alone", &counted, (count, per), found);
         }

@@ -7,47 +7,64 @@ use super::{
 use crate::{
     facts::Facts,
     rules,
-    schedule::{Attempt, Span},
+    schedule::{Attempt, Role, Span},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
-    for it in facts.run.attempts.iter().filter(|it| it.is_lost && !it.is_good_news()) {
-        if !facts.is_phone(it.webhook) {
-            once_per_flush(facts, it, found);
+    for lost in facts.run.attempts.iter().filter(|sent| sent.is_lost && !sent.only_resolves()) {
+        if !facts.is_phone(lost.webhook) {
+            once_per_flush(facts, lost, found);
         }
-        let role = facts.role(it.webhook);
-        let summaries = facts.schedule.limit(role).map_or(0.0, |_| 2.0 * rules::SUMMARY_INTERVAL);
-        let calls =
-            if facts.is_phone(it.webhook) { calls::wait_max(facts, it.webhook) } else { 0.0 };
-        let takes = rules::REPLY_TIME + 2.0 * facts.tick() + facts.lateness() + summaries + calls;
-        let span = Span::new(facts.decided(it).from, it.at + takes + 2.0 * facts.cluster.skew);
-        let mut own = facts.run.attempts.iter().filter(|it| facts.role(it.webhook) == role);
+        let span = retry_period(facts, lost);
         if span.until > facts.schedule.end
             || !facts.is_calm(span)
-            || own.any(|it| {
-                facts.finished(it) > span.from && it.at < span.until && !it.response.is_success()
-            })
+            || has_failed_request(facts, facts.role(lost.webhook), span)
         {
             continue;
         }
-        for &alert in &it.firing {
-            let is_wanted = facts.states[alert].iter().enumerate().all(|(member, state)| {
-                state.notifiable.must.minus(&state.acknowledged.may).covers(span)
-                    && !state.warming.may.overlaps(span)
-                    && facts.configured(it.webhook, member).must.covers(span)
-                    && (role.is_routed()
-                        || facts.duties(role, member).iter().any(|it| it.shifts.must.covers(span)))
-            });
-            if !is_wanted {
-                last_attempt(facts, it, alert, span, found);
-            } else {
-                let path = Path::new(facts, it.webhook, alert, it.member);
-                let holds = facts.next_firing(it.webhook, alert, it.at + 0.001) <= span.until
+        for &alert in &lost.firing {
+            if stays_wanted(facts, lost.webhook, alert, span) {
+                let path = Path::new(facts, lost.webhook, alert, lost.member);
+                let holds = facts.next_firing(lost.webhook, alert, lost.at + 0.001) <= span.until
                     || found.excuses(path.regains_old_entry(span).then_some(Allowance::Reload));
-                found.require(facts, "receipts: a lost page is sent again", (it, alert), holds);
+                found.require(facts, "receipts: a lost page is sent again", (lost, alert), holds);
+            } else {
+                last_attempt(facts, lost, alert, span, found);
             }
         }
     }
+}
+
+/// Returns the period from the decision on a lost message until its retry must have arrived.
+fn retry_period(facts: &Facts<'_>, lost: &Attempt) -> Span {
+    let limit = facts.schedule.limit(facts.role(lost.webhook));
+    let summaries = limit.map_or(0.0, |_| 2.0 * rules::SUMMARY_INTERVAL);
+    let calls =
+        if facts.is_phone(lost.webhook) { calls::wait_max(facts, lost.webhook) } else { 0.0 };
+    let takes = rules::REPLY_TIME + 2.0 * facts.tick() + facts.lateness() + summaries + calls;
+    Span::new(facts.decided(lost).from, lost.at + takes + 2.0 * facts.cluster.skew)
+}
+
+/// Returns whether any request to a receiver fails during a period.
+fn has_failed_request(facts: &Facts<'_>, role: Role, span: Span) -> bool {
+    let mut own = facts.run.attempts.iter().filter(|attempt| facts.role(attempt.webhook) == role);
+    own.any(|attempt| {
+        facts.finished(attempt) > span.from
+            && attempt.at < span.until
+            && !attempt.response.is_success()
+    })
+}
+
+/// Returns whether every member must want to page a webhook for an alert during a whole period.
+fn stays_wanted(facts: &Facts<'_>, webhook: usize, alert: usize, span: Span) -> bool {
+    let role = facts.role(webhook);
+    facts.states[alert].iter().enumerate().all(|(member, state)| {
+        state.notifiable.must.minus(&state.acknowledged.may).covers(span)
+            && !state.warming.may.overlaps(span)
+            && facts.configured(webhook, member).must.covers(span)
+            && (role.is_routed()
+                || facts.duties(role, member).iter().any(|duty| duty.shifts.must.covers(span)))
+    })
 }
 
 /// Requires one more attempt within a calm `span` if the first message about an alert is
@@ -95,8 +112,8 @@ fn once_per_flush(facts: &Facts<'_>, lost: &Attempt, found: &mut Findings) {
     let Some(&alert) = lost.firing.first() else { return };
     let span = Span::new(lost.at, lost.at + 0.9 * facts.settings.group_interval);
     let around = span.widened(facts.lateness(), 0.0);
-    let is_steady = |it: usize| {
-        let state = &facts.states[it][lost.member];
+    let is_steady = |sibling: usize| {
+        let state = &facts.states[sibling][lost.member];
         state.notifiable.must.minus(&state.acknowledged.may).covers(around)
             || !state.firing.kept.may.overlaps(around.widened(facts.tick(), 0.0))
     };
@@ -104,20 +121,20 @@ fn once_per_flush(facts: &Facts<'_>, lost: &Attempt, found: &mut Findings) {
         && !facts.cluster.reloading[lost.member].overlaps(around)
         && facts.siblings(alert).all(is_steady)
     {
-        let own = facts.deliveries(lost.webhook, alert).filter(|it| it.member == lost.member);
-        let retries = own.clone().filter(|it| it.at > lost.at && span.contains(it.at));
+        let own = facts.deliveries(lost.webhook, alert).filter(|sent| sent.member == lost.member);
+        let retries = own.clone().filter(|sent| sent.at > lost.at && span.contains(sent.at));
         // Steps and rounds go to all numbers, and are not counted.
-        let count = retries.filter(|it| is_follow_up(facts, it)).count();
+        let count = retries.filter(|retry| is_follow_up(facts, retry)).count();
         // A retry must not cause the flush for the next one. The timer of a step may add one, and
         // so may each further round.
-        let round = facts.schedule.rota.as_ref().and_then(|it| it.repeat);
-        let timers = 1 + round.map_or(0, |it| (span.length() / it) as usize);
+        let round = facts.schedule.rota.as_ref().and_then(|rota| rota.repeat);
+        let timers = 1 + round.map_or(0, |period| (span.length() / period) as usize);
         let mut flushes = facts.flushes(lost.webhook, alert, lost.member);
         flushes.retain(|flush| {
             let offset = facts.schedule.clock_offset(lost.member, flush.until);
             let exact = flush.widened(offset - facts.cluster.skew, -offset - facts.cluster.skew);
             flush.overlaps(span)
-                && !own.clone().any(|it| exact.contains(facts.finished(it) - 0.001))
+                && !own.clone().any(|sent| exact.contains(facts.finished(sent) - 0.001))
         });
         found.require(
             facts,

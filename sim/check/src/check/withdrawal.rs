@@ -23,7 +23,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for it in facts.run.attempts.iter().filter(|it| facts.role(it.webhook).has_duties()) {
         let Some(&alert) = it.firing.first() else { continue };
         // A summary has no reason of its own.
-        if !it.is_good_news() && (!it.is_summary || it.resolved.is_empty()) {
+        if !it.only_resolves() && (!it.is_summary || it.resolved.is_empty()) {
             let decided = facts.decided(it);
             let holds = !it.firing.iter().all(|alert| ended(facts, it, *alert).covers(decided));
             found.require(facts, "withdrawal: an ended page is not sent", (it, alert), holds);

@@ -50,7 +50,7 @@ impl Attempt {
     }
 
     /// Returns whether its only news are resolutions.
-    pub fn is_good_news(&self) -> bool {
+    pub fn only_resolves(&self) -> bool {
         self.reason.ends_with("resolved")
     }
 

@@ -15,6 +15,13 @@ use super::{DAY, HOUR};
 /// The start of the first alert. The cluster has settled by then.
 const START: f64 = 100.0;
 
+/// The second of the first call: after the default `group_wait`, and the second for which a call
+/// waits for others of its burst.
+const FIRST_CALL: u64 = 30 + 1;
+
+/// The flushes of a group in an hour, with the default `group_interval` of five minutes.
+const FLUSHES: usize = 60 / 5;
+
 /// Returns an hour with default timers and a limit of 5, in which one group fires at each time.
 /// Calls ring for 60 s until the person `wakes`. Times count from [`START`].
 fn night(members: usize, starts: &[f64], wakes: f64) -> Schedule {
@@ -60,7 +67,7 @@ fn a_phone_that_nobody_answers_rings_twice_per_flush() {
     for members in [1, 3] {
         for schedule in [night(members, &[0.0], DAY), storm(members, DAY)] {
             let calls = times(&schedule, |_| true);
-            assert_eq!(calls.len(), 24, "{members}: {calls:?}");
+            assert_eq!(calls.len(), 2 * FLUSHES, "{members}: {calls:?}");
             assert!(calls.chunks(2).all(|it| (60..75).contains(&(it[1] - it[0]))), "{calls:?}");
         }
     }
@@ -95,7 +102,7 @@ fn an_acknowledgement_a_mute_or_a_handoff_ends_the_redial() {
     for (members, change) in [1, 3].into_iter().flat_map(|it| changes.map(|change| (it, change))) {
         let mut schedule = night(members, &[0.0], DAY);
         change(&mut schedule);
-        assert_eq!(times(&schedule, |it| it.is_lost), [31]);
+        assert_eq!(times(&schedule, |it| it.is_lost), [FIRST_CALL], "the call is not redialed");
     }
 }
 
@@ -105,6 +112,7 @@ fn a_redial_delays_no_step_and_no_fallback() {
         let mut schedule = night(members, &[0.0], DAY);
         (schedule.settings.fallback_after, schedule.settings.steps[0]) = (90.0, 100.0);
         schedule.webhooks.extend([Role::Fallback, Role::Step(0)].map(|it| Webhook::new(it, true)));
+        // Both count from the first flush, after 30 s.
         assert_eq!(times(&schedule, |it| it.webhook > 0), [120, 130]);
     }
 }
@@ -118,5 +126,5 @@ fn a_call_that_is_missed_during_an_acknowledgement_is_due_again_when_that_ends()
         span,
     });
     let calls = times(&schedule, |_| true);
-    assert!(matches!(calls[..], [31, 200..=205]), "{calls:?}");
+    assert!(matches!(calls[..], [FIRST_CALL, 200..=205]), "{calls:?}");
 }

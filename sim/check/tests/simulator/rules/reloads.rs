@@ -8,12 +8,20 @@ use super::{
     responds, without_resolved,
 };
 
+/// Returns a configuration whose receiver posts to two hosts, in this order.
+fn two_webhooks(first: &str, second: &str) -> String {
+    format!(
+        "route: {{receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 10s}}
+receivers:
+- name: team
+  webhook_configs: [{{url: 'http://{first}/'}}, {{url: 'http://{second}/'}}]
+"
+    )
+}
+
 #[test]
 fn members_that_reload_one_by_one_deliver_to_an_integration_that_has_moved() {
-    let [old, new] = [["chat", "pager"], ["pager", "chat"]].map(|[a, b]| {
-        config("group_interval: 10s", "")
-            .replace("pager/'}", &format!("{a}/'}}, {{url: 'http://{b}/'}}"))
-    });
+    let (old, new) = (two_webhooks("chat", "pager"), two_webhooks("pager", "chat"));
     let mut lost = Vec::new();
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
         // The alert keeps firing, or ends before the first reload or after it.
