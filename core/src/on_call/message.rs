@@ -216,9 +216,8 @@ mod tests {
         assert_eq!(Record::decode(&id, &entry).content, Content::Message(None));
         entry.receiver_data.insert("message".into(), Value::Str(SAMPLE.into()));
         let record = Record::decode(&id, &entry);
-        assert!(
-            matches!(&record.content, Content::Message(Some(message)) if message.has_reached_nobody())
-        );
+        let Content::Message(Some(message)) = &record.content else { panic!("{record:?}") };
+        assert!(message.has_reached_nobody());
         assert_eq!(record.encode(), entry);
     }
 }
