@@ -1,5 +1,5 @@
-//! Text files as people save them: with a byte-order mark or without, in UTF-8 or in the UTF-16
-//! that some editors and shells on Windows write.
+//! Text files as people save them: in UTF-8 with or without a byte-order mark, or in the UTF-16
+//! with a mark that some editors and shells on Windows write.
 
 pub mod export;
 pub mod invisible;
@@ -14,10 +14,6 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, usize> {
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        // UTF-8 text contains no zero bytes, and almost all UTF-16 text begins with an ASCII
-        // character.
-        [1..=0xff, 0, ..] => utf16(bytes, u16::from_le_bytes),
-        [0, 1..=0xff, ..] => utf16(bytes, u16::from_be_bytes),
         _ => {
             let text = core::str::from_utf8(bytes).map_err(|error| error.valid_up_to())?;
             Ok(Cow::Borrowed(text.strip_prefix('\u{feff}').unwrap_or(text)))
@@ -49,8 +45,6 @@ mod tests {
             "\u{feff}hé: 1".as_bytes(),
             &[&[0xff, 0xfe], &*little].concat(),
             &[&[0xfe, 0xff], &*big].concat(),
-            &little,
-            &big,
         ] {
             assert_eq!(decode(bytes).as_deref(), Ok("hé: 1"), "{bytes:?}");
         }

@@ -228,7 +228,7 @@ fn each_file_has_its_own_encoding() {
         |text| format!("\u{feff}{text}").into(),
         |text| text.replace('\n', "\r\n").into(),
         |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        |text| text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect(),
     ];
     let expected = load(MAIN, EXTENSIONS).expect("valid").joined_original();
     for (main, more) in encodings.iter().flat_map(|main| encodings.map(|more| (main, more))) {
