@@ -18,7 +18,7 @@ use campana_core::{
     config::{self, Origin},
     label::quote::quote,
     template::escape_query,
-    time::Timestamp,
+    time::{Timestamp, http_date},
 };
 use campana_host::{
     client::{self, ConnectionSettings},
@@ -31,7 +31,6 @@ use ureq::{Agent, http::Request};
 
 use crate::{
     address::Address,
-    date,
     session::{Failure, Session, now},
     source,
 };
@@ -199,9 +198,9 @@ impl Client {
         };
         let mut response = run().map_err(|e| failed(&client::to_send_error(e).message))?;
         if let Some(theirs) =
-            response.headers().get("date").and_then(|d| date::parse(d.to_str().ok()?))
+            response.headers().get("date").and_then(|d| http_date::parse(d.to_str().ok()?))
         {
-            let ahead = now().parts().0.saturating_sub(theirs);
+            let ahead = now().parts().0.saturating_sub(theirs.parts().0);
             *self.ahead.lock().unwrap_or_else(PoisonError::into_inner) = Some(ahead);
         }
         let status = response.status().as_u16();

@@ -10,7 +10,6 @@ mod check;
 mod client;
 mod complete;
 mod configuration;
-mod date;
 mod demo;
 mod escalate;
 mod filters;
