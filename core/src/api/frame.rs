@@ -4,7 +4,9 @@
 //! unchanged. This module parses each request head, rejects it if it is ambiguous, and rebuilds it
 //! from its parts.
 
-use alloc::{format, string::ToString as _, vec::Vec};
+use alloc::{string::ToString as _, vec::Vec};
+
+use percent_encoding::{AsciiSet, percent_encode};
 
 use super::Head;
 use crate::client::header::is_token;
@@ -177,13 +179,7 @@ fn request_line(line: &[u8]) -> Result<Frame, Refusal> {
     let mut head = Vec::with_capacity(256);
     head.extend_from_slice(method);
     head.push(b' ');
-    for &byte in target {
-        if byte.is_ascii() {
-            head.push(byte);
-        } else {
-            head.extend_from_slice(format!("%{byte:02X}").as_bytes());
-        }
-    }
+    head.extend(percent_encode(target, &AsciiSet::EMPTY).flat_map(str::bytes));
     head.extend_from_slice(b" HTTP/1.1\r\n");
     let is_head = method == b"HEAD";
     let body = Body::Length(0);
@@ -221,6 +217,8 @@ pub fn chunk_length(line: &[u8]) -> Result<u64, Refusal> {
 
 #[cfg(test)]
 mod tests {
+    use alloc::format;
+
     use alloc::string::String;
 
     use super::*;

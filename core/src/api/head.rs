@@ -6,6 +6,8 @@ use alloc::{
     vec::Vec,
 };
 
+use campana_base::wire::url;
+
 /// The head of a request, as the client sent it.
 #[derive(Clone, Copy, Debug)]
 pub struct Head<'a> {
@@ -109,7 +111,7 @@ pub(super) fn parse_query(query: &str) -> Vec<(String, String)> {
 }
 
 fn unescape(text: &str, plus_is_space: bool) -> Option<String> {
-    let bytes = campana_base::wire::url::unescape(text, plus_is_space).ok()?;
+    let bytes = url::unescape(text, plus_is_space).ok()?;
     Some(match String::from_utf8(bytes) {
         Ok(text) => text,
         Err(bad) => super::json::lossy(bad.as_bytes()).into_owned(),
@@ -118,16 +120,7 @@ fn unescape(text: &str, plus_is_space: bool) -> Option<String> {
 
 /// Appends a path, percent-encoded for use in a header.
 pub(super) fn escape_path(out: &mut String, path: &str) {
-    for byte in path.bytes() {
-        if byte.is_ascii_alphanumeric() || b"/-._~!$&'()*+,;=:@".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            out.push('%');
-            for digit in [byte >> 4, byte & 15] {
-                out.push(char::from(b"0123456789ABCDEF"[usize::from(digit)]));
-            }
-        }
-    }
+    url::escape(out, path, const { &url::reserved_except(b"/!$&'()*+,;=:@") });
 }
 
 /// Resolves empty, `.` and `..` segments of a path. A trailing slash is kept.

@@ -11,7 +11,7 @@ use alloc::{
     vec::Vec,
 };
 
-use campana_base::wire::url::{escape, is_unreserved};
+use campana_base::wire::url::{COMPONENT, escape};
 
 use super::{
     Query, Response, access, acknowledgements, forecast, health, heartbeats, maintenance,
@@ -244,7 +244,7 @@ fn with_missing_peers(view: &View, response: Response) -> Response {
     for MissingPeer { address, name, .. } in &view.trail.outlook.missing_peers {
         let separator = if list.is_empty() { "" } else { ", " };
         let mut item = format!("{separator}{address};name=");
-        escape(&mut item, name.as_deref().unwrap_or_default(), is_unreserved);
+        escape(&mut item, name.as_deref().unwrap_or_default(), COMPONENT);
         if list.len() + item.len() <= HEADER_BYTES_MAX {
             list.push_str(&item);
         }

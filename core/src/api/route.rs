@@ -3,6 +3,8 @@
 
 use alloc::{borrow::Cow, format, string::String, vec::Vec};
 
+use percent_encoding::{CONTROLS, utf8_percent_encode};
+
 use super::{
     head::{Head, clean_path, escape_path, unescape_path},
     history::Resource,
@@ -416,12 +418,7 @@ fn redirect(head: &Head<'_>, path: &str) -> Response {
     if let Some(query) = head.raw_query() {
         location.push('?');
         // No byte may terminate the header line, and a heartbeat's result must not be lost.
-        for byte in query.bytes() {
-            match byte.is_ascii_graphic() {
-                true => location.push(byte.into()),
-                false => location += &format!("%{byte:02X}"),
-            }
-        }
+        location.extend(utf8_percent_encode(query, const { &CONTROLS.add(b' ') }));
     }
     // After status 301, clients would repeat a POST as a GET, which succeeds and stores nothing.
     Response::redirect(307, location, head.method == "GET")

@@ -5,6 +5,8 @@ use alloc::{
     vec::Vec,
 };
 
+use campana_base::wire::url::{COMPONENT, escape};
+
 use super::filter::Filters;
 use crate::{
     access::Actor,
@@ -71,24 +73,11 @@ pub(super) fn link(about: About<'_>, path: &str, pairs: &[(&str, &str)]) -> Stri
     out.push_str(path);
     for (i, (name, value)) in pairs.iter().enumerate() {
         out.push(if i == 0 { '?' } else { '&' });
-        encode(&mut out, name);
+        escape(&mut out, name, COMPONENT);
         out.push('=');
-        encode(&mut out, value);
+        escape(&mut out, value, COMPONENT);
     }
     out
-}
-
-pub(super) fn encode(out: &mut String, text: &str) {
-    const HEX: &[u8; 16] = b"0123456789ABCDEF";
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            out.push('%');
-            out.push(char::from(HEX[usize::from(byte >> 4)]));
-            out.push(char::from(HEX[usize::from(byte & 15)]));
-        }
-    }
 }
 
 /// Parses filter strings into [`Filters`].

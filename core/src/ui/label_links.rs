@@ -5,8 +5,9 @@ use core::cmp::Reverse;
 
 use maud::{Markup, html};
 
+use campana_base::wire::url::{COMPONENT, escape};
+
 use super::{
-    context::encode,
     filter::{Filters, filter_text},
     formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, short},
 };
@@ -42,7 +43,7 @@ impl LabelLinks<'_> {
         (is_new && read.matchers == [matcher]).then(|| {
             let sign = if self.list.contains('?') { '&' } else { '?' };
             let mut link = format!("{}{sign}filter=", self.list);
-            encode(&mut link, &text);
+            escape(&mut link, &text, COMPONENT);
             link
         })
     }

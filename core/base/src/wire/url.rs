@@ -10,7 +10,8 @@ mod split;
 
 pub use self::{
     escape::{
-        InvalidEscape, decode, escape, escape_invalid, escape_query, is_unreserved, unescape,
+        COMPONENT, InvalidEscape, PATH, check_escapes, decode, escape, escape_invalid,
+        escape_query, reserved_except, unescape,
     },
     parse::{UrlError, parse_any, parse_http},
     resolve::resolve,

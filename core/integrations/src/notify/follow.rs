@@ -20,7 +20,7 @@ use super::{
 use crate::{
     client::{HttpResponse, Outcome, Request, outcome::retry},
     time::Timestamp,
-    wire::url::{escape, is_unreserved},
+    wire::url::{COMPONENT, escape},
 };
 
 /// Maximum requests of one poll. The next poll reads the first page again, and then continues.
@@ -240,7 +240,7 @@ fn get(url: String) -> Request {
 
 fn segment(text: &str) -> String {
     let mut escaped = String::new();
-    escape(&mut escaped, text, is_unreserved);
+    escape(&mut escaped, text, COMPONENT);
     escaped
 }
 

@@ -23,7 +23,7 @@ use crate::{
         Cause, HttpConfig, Outcome, Request, Secret, outcome::fail, request::RETRY_AFTER_MAX,
     },
     schema::{Context, Url, schema},
-    wire::url::{escape, is_unreserved},
+    wire::url::{COMPONENT, escape},
     yaml::{Abort, Cursor},
 };
 
@@ -154,7 +154,7 @@ impl Service for MatrixConfig {
         }
         let body = body.raw("m.mentions", &self.mentions(context)).done();
         let mut path = String::from("/_matrix/client/v3/rooms/");
-        escape(&mut path, room.trim(), is_unreserved);
+        escape(&mut path, room.trim(), COMPONENT);
         path += &format!("/send/m.room.message/{}", chat_bot::message_id(context));
         let url = Url::new(self.api_url.0.trim_end_matches('/')).extended(&path, &[]);
         let token = context.inline_or_file(&self.access_token, &self.access_token_file);

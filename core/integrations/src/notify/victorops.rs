@@ -7,7 +7,7 @@ use alloc::{
     vec::Vec,
 };
 
-use campana_base::wire::url::{escape, is_unreserved};
+use campana_base::wire::url::{PATH, escape};
 
 use super::{
     constraint::{
@@ -180,6 +180,6 @@ impl Service for VictoropsConfig {
 /// Percent-encodes a URL path. Slashes are kept, as in Go's `URL.EscapedPath`.
 fn escape_path(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    escape(&mut out, text, |byte| is_unreserved(byte) || b"$&+,/:;=@".contains(&byte));
+    escape(&mut out, text, PATH);
     out
 }

@@ -17,7 +17,7 @@ use super::{
 use crate::{
     label::{Matcher, Op},
     time::Timestamp,
-    wire::url::{escape, is_unreserved},
+    wire::url::{COMPONENT, escape},
 };
 
 /// The label that a fallback notification adds to its alerts. The stored alerts do not have it.
@@ -75,7 +75,7 @@ fn acknowledge(
 
 fn silence(labels: &[Pair]) -> String {
     let mut path = String::from("/silences/new?filter=");
-    escape(&mut path, &format!("{{{}}}", matchers(labels).join(",")), is_unreserved);
+    escape(&mut path, &format!("{{{}}}", matchers(labels).join(",")), COMPONENT);
     path
 }
 

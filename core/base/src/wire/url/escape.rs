@@ -2,6 +2,8 @@
 
 use alloc::{string::String, vec::Vec};
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encode};
+
 /// A `%` that is not followed by two hex digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid URL escape: % must be followed by two hex digits")]
@@ -11,42 +13,42 @@ pub struct InvalidEscape {
     pub at: usize,
 }
 
-/// Returns whether a byte needs no escape in any part of a URL.
-#[inline]
-pub const fn is_unreserved(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'~')
+/// The bytes to escape in a path segment or a query value: all but the unreserved ones.
+pub const COMPONENT: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+
+/// The bytes that Go's `URL.EscapedPath` escapes.
+pub const PATH: &AsciiSet = &reserved_except(b"$&+,/:;=@");
+
+/// The bytes that are invalid anywhere in a URL.
+const INVALID: &AsciiSet = &reserved_except(b"!#$%&'()*+,/:;=?@[]");
+
+/// Returns the bytes of [`COMPONENT`] without those of `kept`, which must be ASCII.
+pub const fn reserved_except(mut kept: &[u8]) -> AsciiSet {
+    let mut set = COMPONENT.union(AsciiSet::EMPTY);
+    while let [byte, rest @ ..] = kept {
+        set = set.remove(*byte);
+        kept = rest;
+    }
+    set
 }
 
-/// Appends `text`, percent-encoding every byte except the ASCII bytes that `keep` accepts.
-pub fn escape(out: &mut String, text: &str, keep: impl Fn(u8) -> bool) {
-    for byte in text.bytes() {
-        if byte.is_ascii() && keep(byte) {
-            out.push(char::from(byte));
-        } else {
-            push_escape(out, byte);
-        }
-    }
+/// Appends `text`, percent-encoding the bytes in `set` and all that are not ASCII.
+pub fn escape(out: &mut String, text: &str, set: &'static AsciiSet) {
+    out.extend(percent_encode(text.as_bytes(), set));
 }
 
 /// Appends a path and query, percent-encoding the characters that are invalid in a URL. Existing
 /// escapes are kept.
 pub fn escape_invalid(out: &mut String, text: &str) {
-    escape(out, text, |byte| {
-        byte.is_ascii_graphic()
-            && !matches!(byte, b'"' | b'<' | b'>' | b'\\' | b'^' | b'`' | b'{' | b'|' | b'}')
-    });
+    escape(out, text, INVALID);
 }
 
 /// Escapes a string for a URL query, as Go's `url.QueryEscape`.
 pub fn escape_query(text: &str) -> String {
+    let chunks = percent_encode(text.as_bytes(), COMPONENT);
     let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b' ' => out.push('+'),
-            _ if is_unreserved(byte) => out.push(char::from(byte)),
-            _ => push_escape(&mut out, byte),
-        }
-    }
+    out.extend(chunks.map(|chunk| if chunk == "%20" { "+" } else { chunk }));
     out
 }
 
@@ -55,51 +57,31 @@ pub fn escape_query(text: &str) -> String {
 /// # Errors
 /// The first invalid escape.
 pub fn unescape(text: &str, plus_is_space: bool) -> Result<Vec<u8>, InvalidEscape> {
-    let bytes = text.as_bytes();
-    let mut out = Vec::with_capacity(bytes.len());
-    let mut at = 0;
-    while let Some(&byte) = bytes.get(at) {
-        out.push(match byte {
-            b'%' => escaped_byte(bytes, at).ok_or(InvalidEscape { at })?,
-            b'+' if plus_is_space => b' ',
-            byte => byte,
-        });
-        at += if byte == b'%' { 3 } else { 1 };
-    }
+    check_escapes(text)?;
+    let spaced = (plus_is_space && text.contains('+')).then(|| text.replace('+', " "));
+    let mut out = Vec::with_capacity(text.len());
+    out.extend(percent_decode(spaced.as_deref().unwrap_or(text).as_bytes()));
     Ok(out)
 }
 
 /// Decodes `%XX` escapes leniently: invalid ones are kept, and invalid UTF-8 becomes U+FFFD.
 pub fn decode(bytes: &[u8]) -> String {
-    let mut out = Vec::with_capacity(bytes.len());
-    let mut at = 0;
-    while let Some(&byte) = bytes.get(at) {
-        let escaped = if byte == b'%' { escaped_byte(bytes, at) } else { None };
-        out.push(escaped.unwrap_or(byte));
-        at += if escaped.is_some() { 3 } else { 1 };
-    }
-    String::from_utf8_lossy(&out).into_owned()
+    percent_decode(bytes).decode_utf8_lossy().into_owned()
 }
 
 /// Checks that every `%` begins a valid escape.
-pub(super) fn check_escapes(text: &str) -> Result<(), InvalidEscape> {
-    match text.match_indices('%').find(|(at, _)| escaped_byte(text.as_bytes(), *at).is_none()) {
+///
+/// # Errors
+/// The first invalid escape.
+pub fn check_escapes(text: &str) -> Result<(), InvalidEscape> {
+    let is_valid = |at: usize| {
+        let digits = text.as_bytes().get(at + 1..at + 3);
+        digits.is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit))
+    };
+    match text.match_indices('%').find(|(at, _)| !is_valid(*at)) {
         Some((at, _)) => Err(InvalidEscape { at }),
         None => Ok(()),
     }
-}
-
-/// Returns the value of the two hex digits after the `%` at offset `at`.
-fn escaped_byte(bytes: &[u8], at: usize) -> Option<u8> {
-    let digit = |at: usize| char::from(*bytes.get(at)?).to_digit(16);
-    Some((digit(at + 1)? * 16 + digit(at + 2)?) as u8)
-}
-
-fn push_escape(out: &mut String, byte: u8) {
-    const DIGITS: &[u8; 16] = b"0123456789ABCDEF";
-    out.push('%');
-    out.push(char::from(DIGITS[usize::from(byte >> 4)]));
-    out.push(char::from(DIGITS[usize::from(byte & 0xf)]));
 }
 
 #[cfg(test)]
@@ -115,6 +97,16 @@ mod tests {
         assert_eq!(unescape("a+%2b", true), Ok(b"a +".into()));
         assert_eq!(unescape("%41%4", false), Err(InvalidEscape { at: 3 }));
         assert_eq!(unescape("%+1", true), Err(InvalidEscape { at: 0 }));
+    }
+
+    #[test]
+    fn only_the_invalid_characters_of_a_url_are_escaped() {
+        for c in '\0'..='\u{7f}' {
+            let is_valid = c.is_ascii_graphic() && !"\"<>\\^`{|}".contains(c);
+            let mut out = String::new();
+            escape_invalid(&mut out, c.encode_utf8(&mut [0; 4]));
+            assert_eq!(out.len(), if is_valid { 1 } else { 3 }, "{c:?}");
+        }
     }
 
     proptest! {

@@ -3,7 +3,7 @@
 use alloc::{boxed::Box, format, string::String};
 
 use super::{
-    escape::{InvalidEscape, check_escapes, escape, escape_invalid, is_unreserved},
+    escape::{InvalidEscape, check_escapes, escape, escape_invalid, reserved_except},
     split::{split_authority, split_userinfo},
 };
 
@@ -128,7 +128,7 @@ fn is_scheme(text: &str) -> bool {
 }
 
 fn check_userinfo(userinfo: &str) -> Result<(), UrlError> {
-    if !userinfo.bytes().all(|b| is_unreserved(b) || b":!$&'()*+,;=%@".contains(&b)) {
+    if !userinfo.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.~:!$&'()*+,;=%@".contains(&b)) {
         return Err(UrlError::Userinfo);
     }
     Ok(check_escapes(userinfo)?)
@@ -174,10 +174,9 @@ fn check_host(host: &str, tail: &str) -> Result<(), UrlError> {
 
 /// Appends a path, unchanged if it is valid; otherwise fully percent-encoded, as in Go.
 fn push_path(out: &mut String, path: &str) {
-    let is_plain = |b: u8| is_unreserved(b) || b"$&+,/:;=@%".contains(&b);
-    if path.bytes().all(|b| is_plain(b) || b"!'()*[]".contains(&b)) {
+    if path.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.~$&+,/:;=@%!'()*[]".contains(&b)) {
         out.push_str(path);
     } else {
-        escape(out, path, is_plain);
+        escape(out, path, const { &reserved_except(b"$&+,/:;=@%") });
     }
 }

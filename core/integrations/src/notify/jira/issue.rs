@@ -8,7 +8,7 @@ use alloc::{
 use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 
-use campana_base::wire::url::{escape, is_unreserved};
+use campana_base::wire::url::{COMPONENT, escape};
 
 use crate::notify::json::{self, Object};
 
@@ -46,7 +46,7 @@ impl Issue {
     /// Returns the issue's path relative to the API URL.
     pub(super) fn path(&self) -> String {
         let mut path = String::from("issue/");
-        escape(&mut path, &self.key, is_unreserved);
+        escape(&mut path, &self.key, COMPONENT);
         path
     }
 }

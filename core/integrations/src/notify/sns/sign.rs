@@ -7,7 +7,7 @@ use alloc::{
 
 use sha2::{Digest as _, Sha256};
 
-use campana_base::wire::url::{escape, is_unreserved};
+use campana_base::wire::url::{escape, reserved_except};
 
 use super::credentials::Keys;
 use crate::{
@@ -73,7 +73,7 @@ fn canonical(request: &Canonical<'_>) -> (String, String) {
     }
     // The path is encoded once more than it is sent.
     let mut path = String::new();
-    escape(&mut path, request.path, |byte| is_unreserved(byte) || byte == b'/');
+    escape(&mut path, request.path, const { &reserved_except(b"/") });
     let Canonical { method, query, body, .. } = request;
     let body = hex(&Sha256::digest(body));
     (format!("{method}\n{path}\n{query}\n{headers}\n{names}\n{body}"), names.to_string())
