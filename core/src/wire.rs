@@ -2,7 +2,7 @@
 
 pub mod mesh;
 
-pub use campana_base::wire::{json, protobuf, text};
+pub use campana_base::wire::{json, protobuf, text, url};
 pub use campana_client::wire::http2;
 #[cfg(test)]
 pub(crate) use campana_gossip::wire::vectors;

@@ -1,49 +1,33 @@
 //! Validates a `generatorURL` like Go's `url.ParseRequestURI`, but allows any fragment.
 
+use campana_base::wire::url::{
+    check_escapes, check_userinfo, split_authority, split_scheme, split_userinfo,
+};
+
 /// Returns whether `text` is a request URI: an absolute URL or an absolute path.
 pub(super) fn is_request_uri(text: &str) -> bool {
     let text = memchr::memchr(b'#', text.as_bytes()).map_or(text, |at| &text[..at]);
-    // A fold has no early exit, so it can be vectorized.
-    if text.bytes().fold(false, |any, b| any | (b < 0x20) | (b == 0x7f)) {
-        return false;
-    }
     if text == "*" {
         return true;
     }
-    let Some((has_scheme, rest)) = scheme(text) else { return false };
+    let Ok((scheme, rest)) = split_scheme(text) else { return false };
     let rest = memchr::memchr(b'?', rest.as_bytes()).map_or(rest, |at| &rest[..at]);
     if !rest.starts_with('/') {
         // An opaque URL such as `mailto:x` is accepted as is.
-        return has_scheme;
+        return !scheme.is_empty();
     }
-    let Some(rest) = rest.strip_prefix("//").filter(|_| has_scheme) else {
-        return has_valid_escapes(rest);
+    let Some(rest) = rest.strip_prefix("//").filter(|_| !scheme.is_empty()) else {
+        return check_escapes(rest).is_ok();
     };
-    let end = memchr::memchr(b'/', rest.as_bytes()).unwrap_or(rest.len());
-    let (authority, path) = rest.split_at(end);
-    is_authority(authority) && has_valid_escapes(path)
+    let (authority, path) = split_authority(rest);
+    let (userinfo, host) = split_userinfo(authority);
+    check_userinfo(userinfo.unwrap_or_default()).is_ok()
+        && is_host(host)
+        && check_escapes(path).is_ok()
 }
 
-/// Splits off the scheme and returns whether there was one; `None` if `text` starts with a colon.
-fn scheme(text: &str) -> Option<(bool, &str)> {
-    for (i, byte) in text.bytes().enumerate() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' => {}
-            b'0'..=b'9' | b'+' | b'-' | b'.' if i > 0 => {}
-            b':' if i == 0 => return None,
-            b':' => return Some((true, &text[i + 1..])),
-            _ => break,
-        }
-    }
-    Some((false, text))
-}
-
-fn is_authority(authority: &str) -> bool {
-    let Some((user, host)) = authority.rsplit_once('@') else { return is_host(authority) };
-    let allowed = |b: u8| b.is_ascii_alphanumeric() || b"-._:~!$&'()*+,;=%@".contains(&b);
-    user.bytes().all(allowed) && has_valid_escapes(user) && is_host(host)
-}
-
+/// Checks a host with its port. Unlike the host of a configured URL, it may be empty, and may have
+/// stray brackets and any IPv6 zone.
 fn is_host(host: &str) -> bool {
     let (name, port) = match host.strip_prefix('[') {
         Some(inner) => match inner.rsplit_once(']') {
@@ -62,14 +46,7 @@ fn is_host(host: &str) -> bool {
         let digit = name.as_bytes().get(at + 1);
         digit.is_some_and(|b| matches!(b, b'8' | b'9' | b'a'..=b'f' | b'A'..=b'F'))
     });
-    is_port && name.bytes().all(allowed) && has_valid_escapes(name) && escapes_high
-}
-
-fn has_valid_escapes(text: &str) -> bool {
-    memchr::memchr_iter(b'%', text.as_bytes()).all(|at| {
-        let digits = text.as_bytes().get(at + 1..at + 3);
-        digits.is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit))
-    })
+    is_port && name.bytes().all(allowed) && check_escapes(name).is_ok() && escapes_high
 }
 
 #[cfg(test)]

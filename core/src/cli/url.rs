@@ -9,7 +9,7 @@ use alloc::{
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use campana_base::wire::url::{split_userinfo, unescape};
+use campana_base::wire::url::{split_authority, split_port, split_userinfo, unescape};
 
 use super::settings::Settings;
 
@@ -133,11 +133,10 @@ fn split(text: &str) -> Result<Parts<'_>, UrlError> {
     if !matches!(scheme.as_str(), "http" | "https") {
         return Err(refuse(text, Defect::Scheme(scheme)));
     }
-    let (location, rest) = tail.split_at(tail.find(['?', '#']).unwrap_or(tail.len()));
-    let (authority, path) = location.split_at(location.find('/').unwrap_or(location.len()));
-    let host_port = split_userinfo(authority).1;
-    // A colon inside brackets belongs to an IPv6 address.
-    let port = host_port.rsplit_once(':').map(|(_, port)| port).filter(|port| !port.contains(']'));
+    let (authority, tail) = split_authority(tail);
+    let (path, rest) = tail.split_at(tail.find(['?', '#']).unwrap_or(tail.len()));
+    let (_, host) = split_userinfo(authority);
+    let (_, port) = split_port(host);
     if authority.contains(' ') {
         return Err(refuse(text, Defect::SpaceInHost));
     }

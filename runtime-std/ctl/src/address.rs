@@ -1,6 +1,9 @@
 //! The server's URL, and percent-encoding.
 
-use campana_core::{client::url::decode, template::escape_query};
+use campana_core::{
+    client::url::decode,
+    wire::url::{COMPONENT, escape, split_authority, split_port, split_userinfo},
+};
 
 use crate::session::Failure;
 
@@ -27,17 +30,11 @@ impl Address {
         if !matches!(scheme.as_str(), "http" | "https") {
             return wrong("only http and https are supported");
         }
-        let (authority, rest) = tail.split_at(tail.find(['/', '?', '#']).unwrap_or(tail.len()));
+        let (authority, rest) = split_authority(tail);
         let path = &rest[..rest.find(['?', '#']).unwrap_or(rest.len())];
-        let (user, host) = match authority.rsplit_once('@') {
-            Some((user, host)) => (Some(user), host),
-            None => (None, authority),
-        };
+        let (user, host) = split_userinfo(authority);
         let host = if host.is_empty() { "localhost:9093" } else { host };
-        let (name, port) = match host.rsplit_once(':') {
-            Some((name, port)) if !port.contains(']') => (name, Some(port)),
-            _ => (host, None),
-        };
+        let (name, port) = split_port(host);
         let has_bad_port = port.is_some_and(|port| port.parse::<u16>().is_err());
         // In `ann:12/34@host`, the user would be taken for a host, and be sent the password.
         let is_clearly_host = !has_bad_port && (name.contains(['.', '[']) || name == "localhost");
@@ -80,7 +77,9 @@ pub(crate) fn without_passwords(error: Failure, arguments: &[String]) -> Failure
 
 /// Returns a string, percent-encoded as one path segment.
 pub(crate) fn segment(text: &str) -> String {
-    escape_query(text).replace('+', "%20")
+    let mut escaped = String::new();
+    escape(&mut escaped, text, COMPONENT);
+    escaped
 }
 
 #[cfg(test)]

@@ -13,10 +13,10 @@ pub use self::{
         COMPONENT, InvalidEscape, PATH, check_escapes, decode, escape, escape_invalid,
         escape_query, reserved_except, unescape,
     },
-    parse::{UrlError, parse_any, parse_http},
+    parse::{UrlError, check_userinfo, parse_any, parse_http, split_scheme},
     resolve::resolve,
     split::{
         MASKED, authority, host, join_host_port, redact, redact_path, split_authority,
-        split_host_port, split_userinfo,
+        split_host_port, split_port, split_userinfo,
     },
 };

@@ -109,9 +109,13 @@ pub fn parse_any(text: &str) -> Result<String, UrlError> {
     Ok(out)
 }
 
-/// Splits a URL after its scheme, which is empty if there is none. Rejects control characters.
-fn split_scheme(text: &str) -> Result<(&str, &str), UrlError> {
-    if text.bytes().any(|b| b.is_ascii_control()) {
+/// Splits a URL after its scheme, which is empty if there is none.
+///
+/// # Errors
+/// The URL has a control character, or a colon that can neither end a scheme nor be in a path.
+pub fn split_scheme(text: &str) -> Result<(&str, &str), UrlError> {
+    // A fold has no early exit, so it can be vectorized for the URLs of posted alerts.
+    if text.bytes().fold(false, |any, byte| any | byte.is_ascii_control()) {
         return Err(UrlError::ControlCharacter);
     }
     match text.split_once(':') {
@@ -127,7 +131,11 @@ fn is_scheme(text: &str) -> bool {
         && text.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-.".contains(&b))
 }
 
-fn check_userinfo(userinfo: &str) -> Result<(), UrlError> {
+/// Checks the user and password of a URL.
+///
+/// # Errors
+/// A character must be escaped, or an escape is invalid.
+pub fn check_userinfo(userinfo: &str) -> Result<(), UrlError> {
     if !userinfo.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.~:!$&'()*+,;=%@".contains(&b)) {
         return Err(UrlError::Userinfo);
     }

@@ -30,9 +30,21 @@ pub fn host(url: &str) -> &str {
 /// if the host is empty or the port is invalid.
 pub fn split_host_port(authority: &str, default: u16) -> Option<(&str, u16)> {
     let (host, port) = split_port(authority);
-    let port = if port.is_empty() { default } else { port.parse().ok()? };
+    let port = match port {
+        None | Some("") => default,
+        Some(port) => port.parse().ok()?,
+    };
     let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
     (!host.is_empty()).then_some((host, port))
+}
+
+/// Splits an authority that has no userinfo into its host and its port, both as written.
+pub fn split_port(authority: &str) -> (&str, Option<&str>) {
+    match authority.rsplit_once(':') {
+        // A colon inside brackets belongs to an IPv6 address.
+        Some((host, port)) if !port.contains(']') => (host, Some(port)),
+        _ => (authority, None),
+    }
 }
 
 /// Returns `host:port`, an IPv6 address in brackets.
@@ -73,12 +85,4 @@ fn redacted_origin(url: &str) -> (String, &str) {
         (None, host) => format!("{scheme}{host}"),
     };
     (origin, tail)
-}
-
-fn split_port(authority: &str) -> (&str, &str) {
-    match authority.rsplit_once(':') {
-        // A colon inside brackets belongs to an IPv6 address.
-        Some((host, port)) if !port.contains(']') => (host, port),
-        _ => (authority, ""),
-    }
 }
