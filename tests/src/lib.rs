@@ -11,6 +11,7 @@ pub mod dedup_check;
 pub mod drivers;
 pub mod host;
 pub mod http;
+pub mod mail;
 pub mod mail_sink;
 pub mod mock;
 pub mod nginx;

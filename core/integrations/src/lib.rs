@@ -10,7 +10,7 @@ extern crate alloc;
 pub mod nflog;
 pub mod notify;
 
-use campana_base::{event, hash, time, wire, word};
+use campana_base::{event, hash, time, wire};
 use campana_client::{client, schema};
 use campana_labels::{alert, label};
 use campana_template::template;

@@ -114,6 +114,7 @@ const DUMP: &str =
 /// The parts that are removed from both sides before the comparison, as listed on the page.
 const NORMALISED: &[&str] = &[
     "The order of members in Slack's JSON, and `retry` after a success",
+    "The MIME encoding of an email, the order of its headers, its date and its ID",
     "The wording of errors, and a failed template's partial output",
     "The printed defaults of Slack's `post_updates_to_thread` and Telegram's `timeout`, which \
      campana omits because older loaders reject them",
@@ -158,6 +159,9 @@ fn normalize_request(request: &mut Json, is_unordered: bool) {
     if let Some(length) = request.get_mut("headers").and_then(|h| h.get_mut("Content-Length")) {
         // Compare only whether the length is correct; the bodies are compared separately.
         *length = (length.as_str() == Some(&body.len().to_string())).into();
+    }
+    if request["method"] == "SMTP" {
+        request["body"] = campana_tests::mail::decode(&body).into();
     }
     if is_unordered {
         request["body"] = serde_json::from_str(&body).expect("a JSON body");

@@ -18,6 +18,7 @@ use std::{
 
 use campana_tests::{
     drivers::{Launcher, Program, python, tool},
+    mail::decode,
     mock,
 };
 use serde_json::{Value, json};
@@ -141,23 +142,6 @@ impl Sender {
     }
 }
 
-/// Hides boundary, id and date of a message, and sorts its headers.
-fn normalize(content: &str) -> String {
-    let (head, body) = content.split_once("\r\n\r\n").expect("an empty line");
-    let boundary = head.split_once("boundary=").expect("a boundary").1;
-    let boundary = boundary.split("\r\n").next().unwrap_or_default();
-    let mut lines: Vec<&str> = head
-        .split("\r\n")
-        .map(|line| match line.split_once(": ") {
-            Some(("Date", _)) => "Date: DATE",
-            Some(("Message-Id", _)) => "Message-Id: <ID>",
-            _ => line,
-        })
-        .collect();
-    lines.sort_unstable();
-    format!("{}\r\n\r\n{body}", lines.join("\r\n")).replace(boundary, "BOUNDARY")
-}
-
 const ACCOUNT: &str = "auth_username: user, auth_password: s3cret-word, auth_secret: s3cret-word";
 const TEXT: &str = "text: '{{ range .Alerts }}{{ .Annotations.summary }}{{ end }}'";
 
@@ -200,11 +184,11 @@ fn mails_match_those_of_alertmanager(executable: &Path) {
     let mut first = server.mails().remove(0);
     let mut second = server.mails().remove(1);
     for mail in [&mut first, &mut second] {
-        mail["content"] = normalize(mail["content"].as_str().expect("a string")).into();
+        mail["content"] = decode(mail["content"].as_str().expect("a string")).into();
     }
     assert_eq!(first, second);
     let content = first["content"].as_str().unwrap_or_default();
-    assert!(content.contains("\r\n.a line that begins"), "{content}");
+    assert!(content.contains("\n.a line that begins"), "{content}");
 }
 
 #[track_caller]
@@ -434,13 +418,13 @@ fn a_mail_is_sent_although_its_template_fails(executable: &Path) {
     // The mock records the mail when the connection ends.
     assert!(wait(|| !script.mails().is_empty()));
     let mails = script.mails();
-    let mail = mails[0].replace("=\r\n", "");
+    let mail = decode(&mails[0]);
     for text in [
-        "Subject: =?utf-8?q?[FIRING:1]_L=C3=B6w:_.a_line",
-        "Content-Type: text/html",
-        "[FIRING:1] L=C3=B6w<br>\r\n",
-        "- firing: L=C3=B6w: .a line that begins with a dot . and ends with blanks<br>\r\n",
-        "http://am.test/#/alerts?receiver=3Dmail<br>\r\n",
+        "Subject: [FIRING:1] Löw: .a line",
+        "\ntext/html\n",
+        "[FIRING:1] Löw<br>\n",
+        "- firing: Löw: .a line that begins with a dot . and ends with blanks<br>\n",
+        "http://am.test/#/alerts?receiver=mail<br>\n",
         "(the template of html failed: no such template \"nowhere\")",
     ] {
         assert!(mail.contains(text), "no {text:?} in {mail}");

@@ -279,11 +279,11 @@ impl EmailConfig {
             fail(format!("must be exactly one 'from' address (got: {})", from.len()))
         })?;
         let to = recipients(context, &lists)?;
-        let content = mime::message(&headers, &boundary(context), &text, &html);
+        let content = mime::message(&headers, context.now, &boundary(context), &text, &html);
         Ok(Mail { from, to, content })
     }
 
-    /// Returns the headers that precede the MIME headers. Adds the values of `Cc` and `Bcc` to
+    /// Returns the unencoded headers that precede `Date`. Adds the values of `Cc` and `Bcc` to
     /// `lists`.
     fn headers(
         &self,
@@ -298,7 +298,7 @@ impl EmailConfig {
         ];
         let mut templates: BTreeMap<&str, &str> = defaults.into();
         templates.extend(self.headers.iter().map(|(name, value)| (&**name, &**value)));
-        let mut headers = Vec::with_capacity(templates.len() + 4);
+        let mut headers = Vec::with_capacity(templates.len() + 3);
         for (name, template) in templates {
             if !is_token(name) {
                 render.warn(invalid_header(name));
@@ -321,11 +321,6 @@ impl EmailConfig {
                 }
                 _ => {}
             }
-            let value = if mime::has_addresses(name) {
-                mime::addresses(&value)
-            } else {
-                mime::header_value(&value)
-            };
             headers.push((name.to_string(), value));
         }
         if !self.headers.contains_key("Message-Id") {
@@ -337,7 +332,6 @@ impl EmailConfig {
             headers.push(("References".to_string(), root.clone()));
             headers.push(("In-Reply-To".to_string(), root));
         }
-        headers.push(("Date".to_string(), mime::date(context.now)));
         headers
     }
 

@@ -308,7 +308,7 @@ fn check_dots(text: &str, part: &'static str) -> Result<(), AddressError> {
     }
 }
 
-pub(super) fn quote(text: &str) -> String {
+fn quote(text: &str) -> String {
     let mut out = String::from("\"");
     for c in text.chars() {
         if matches!(c, '"' | '\\') {

@@ -7,7 +7,7 @@ use alloc::{
 
 use serde_json::Value;
 
-use super::*;
+use super::{mime::tests::decode, *};
 use crate::{
     client::{
         Cause, HttpConfig, HttpResponse, SendError, SendErrorKind, SessionInput,
@@ -59,30 +59,31 @@ fn error(job: &Job) -> String {
 }
 
 #[track_caller]
-fn mail(job: &Job) -> (Vec<String>, String) {
+fn content(job: &Job) -> String {
     let session = session(attempt().step(job, SessionInput::Start));
-    let text = String::from_utf8(session.mail().content.clone()).expect("ASCII");
-    let (head, body) = text.split_once("\r\n\r\n").expect("an empty line");
-    (head.split("\r\n").map(String::from).collect(), body.into())
+    String::from_utf8(session.mail().content.clone()).expect("ASCII")
 }
 
-/// Masks the values that differ between emails, and sorts the headers as in the recording.
-fn normalized(content: &[u8]) -> String {
-    let text = core::str::from_utf8(content).expect("ASCII");
-    let (head, body) = text.split_once("\r\n\r\n").expect("an empty line");
-    let boundary = head.split_once("boundary=").expect("a boundary").1;
-    let boundary = boundary.split("\r\n").next().unwrap_or_default();
-    assert_eq!(boundary.len(), 60);
-    let mut lines: Vec<&str> = head
-        .split("\r\n")
-        .map(|line| match line.split_once(": ").expect("a header").0 {
-            "Date" => "Date: DATE",
-            "Message-Id" => "Message-Id: <ID>",
-            _ => line,
-        })
-        .collect();
-    lines.sort_unstable();
-    format!("{}\r\n\r\n{body}", lines.join("\r\n")).replace(boundary, "BOUNDARY")
+/// Returns the headers as they are sent but unfolded, and the decoded parts.
+#[track_caller]
+fn mail(job: &Job) -> (Vec<String>, Vec<String>) {
+    let content = content(job);
+    let (head, _) = content.split_once("\r\n\r\n").expect("an empty line");
+    let (_, parts) = decode(content.as_bytes());
+    let bodies = parts.into_iter().skip(1).map(|(_, body)| body);
+    (head.replace("\r\n ", " ").lines().map(String::from).collect(), bodies.collect())
+}
+
+/// Decodes an email, masks the values that differ between emails, and sorts the headers.
+fn normalized(content: &[u8]) -> (Vec<String>, Vec<(String, String)>) {
+    let (mut headers, parts) = decode(content);
+    for header in &mut headers {
+        if let Some((name @ ("Date" | "Message-ID"), _)) = header.split_once(": ") {
+            *header = name.into();
+        }
+    }
+    headers.sort_unstable();
+    (headers, parts)
 }
 
 fn recorded_job(case: &Value) -> Job {
@@ -118,7 +119,11 @@ fn emails_match_those_of_alertmanager() {
         let case: Value = serde_json::from_str(line).expect("JSON");
         let session = session(attempt().step(&recorded_job(&case), SessionInput::Start));
         let expected = case["response"]["body"].as_str().expect("a mail");
-        assert_eq!(normalized(&session.mail().content), expected, "case {count}");
+        assert_eq!(
+            normalized(&session.mail().content),
+            normalized(expected.as_bytes()),
+            "case {count}"
+        );
         assert_eq!(
             (&*session.mail().from, &session.mail().to[..]),
             ("c@d", &["a@b".to_string()][..])
@@ -150,23 +155,23 @@ fn headers_can_be_replaced_and_added() {
             "From: Alert <c@d>",
             "Message-Id: <mine>",
             "Subject: firing Bcc: evil@x",
-            "To: =?utf-8?q?J=C3=BCrgen?= <x@y>, z@y",
+            "To: =?utf-8?Q?J=C3=BCrgen?= <x@y>, <z@y>",
             "X-Z: ",
-            "Date: Fri, 01 Mar 2024 00:00:01 +0000",
+            "Date: Fri, 1 Mar 2024 00:00:01 +0000",
         ]
     );
-    assert!(head[6].starts_with("Content-Type: multipart/alternative;  boundary="));
-    assert_eq!(head[7..], ["MIME-Version: 1.0"]);
-    assert!(body.starts_with("\r\n--"), "{body}");
+    assert_eq!(head[6], "MIME-Version: 1.0");
+    assert!(head[7].starts_with("Content-Type: multipart/alternative; boundary="));
+    assert_eq!((head.len(), body.len()), (8, 0), "{head:?} {body:?}");
 }
 
 #[test]
 fn a_long_header_without_spaces_is_folded() {
     let headers = [("X-Link".to_string(), "x".repeat(2000))].into();
-    let (head, _) = mail(&of(EmailConfig { headers, ..config() }, [firing("A")].into()));
-    assert!(head.iter().all(|line| line.len() <= 998), "{head:#?}");
-    let link = head.iter().filter(|line| line.contains("=?utf-8?q?"));
-    assert_eq!(link.map(|line| line.matches('x').count()).sum::<usize>(), 2000);
+    let mail = content(&of(EmailConfig { headers, ..config() }, [firing("A")].into()));
+    assert!(mail.lines().all(|line| line.len() <= 998), "{mail}");
+    let (headers, _) = decode(mail.as_bytes());
+    assert!(headers.contains(&format!("X-Link: {}", "x".repeat(2000))), "{headers:#?}");
 }
 
 #[test]
@@ -293,17 +298,15 @@ fn the_fallback_message_replaces_failed_templates() {
     );
     assert!(head.contains(&subject), "{head:#?}");
     assert!(head.contains(&"X-Team: ".to_string()), "{head:#?}");
-    let body = body.replace("=\r\n", "").replace("=3D", "=");
     let text = format!(
-        "\r\n\r\n[FIRING:1] Busy\r\n\r\n- firing: Busy: CPU > 90 % on <b>\r\n\r\n{link}\r\n\r\n\
-         (the template of text failed: template \"none\" not defined)\r\n"
+        "[FIRING:1] Busy\r\n\r\n- firing: Busy: CPU > 90 % on <b>\r\n\r\n{link}\r\n\r\n\
+         (the template of text failed: template \"none\" not defined)"
     );
-    assert!(body.contains(&text), "{body}");
     let html = format!(
-        "\r\n\r\n[FIRING:1] Busy<br>\r\n<br>\r\n- firing: Busy: CPU &gt; 90 % on &lt;b&gt;<br>\r\n<br>\
-         \r\n{link}<br>\r\n<br>\r\n(the template of html failed: no such template \"none\")\r\n"
+        "[FIRING:1] Busy<br>\r\n<br>\r\n- firing: Busy: CPU &gt; 90 % on &lt;b&gt;<br>\r\n<br>\
+         \r\n{link}<br>\r\n<br>\r\n(the template of html failed: no such template \"none\")"
     );
-    assert!(body.contains(&html), "{body}");
+    assert_eq!(body, [text, html]);
 }
 
 #[test]
