@@ -3,7 +3,7 @@
 use alloc::{boxed::Box, format, string::String};
 
 use super::{
-    escape::{InvalidEscape, check_escapes, escape, escape_invalid, is_unreserved},
+    escape::{InvalidEscape, check_escapes, escape, escape_invalid, reserved_except},
     split::{split_authority, split_userinfo},
 };
 
@@ -109,9 +109,13 @@ pub fn parse_any(text: &str) -> Result<String, UrlError> {
     Ok(out)
 }
 
-/// Splits a URL after its scheme, which is empty if there is none. Rejects control characters.
-fn split_scheme(text: &str) -> Result<(&str, &str), UrlError> {
-    if text.bytes().any(|b| b.is_ascii_control()) {
+/// Splits a URL after its scheme, which is empty if there is none.
+///
+/// # Errors
+/// The URL has a control character, or a colon that can neither end a scheme nor be in a path.
+pub fn split_scheme(text: &str) -> Result<(&str, &str), UrlError> {
+    // A fold has no early exit, so it can be vectorized for the URLs of posted alerts.
+    if text.bytes().fold(false, |any, byte| any | byte.is_ascii_control()) {
         return Err(UrlError::ControlCharacter);
     }
     match text.split_once(':') {
@@ -127,8 +131,12 @@ fn is_scheme(text: &str) -> bool {
         && text.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-.".contains(&b))
 }
 
-fn check_userinfo(userinfo: &str) -> Result<(), UrlError> {
-    if !userinfo.bytes().all(|b| is_unreserved(b) || b":!$&'()*+,;=%@".contains(&b)) {
+/// Checks the user and password of a URL.
+///
+/// # Errors
+/// A character must be escaped, or an escape is invalid.
+pub fn check_userinfo(userinfo: &str) -> Result<(), UrlError> {
+    if !userinfo.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.~:!$&'()*+,;=%@".contains(&b)) {
         return Err(UrlError::Userinfo);
     }
     Ok(check_escapes(userinfo)?)
@@ -174,10 +182,9 @@ fn check_host(host: &str, tail: &str) -> Result<(), UrlError> {
 
 /// Appends a path, unchanged if it is valid; otherwise fully percent-encoded, as in Go.
 fn push_path(out: &mut String, path: &str) {
-    let is_plain = |b: u8| is_unreserved(b) || b"$&+,/:;=@%".contains(&b);
-    if path.bytes().all(|b| is_plain(b) || b"!'()*[]".contains(&b)) {
+    if path.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.~$&+,/:;=@%!'()*[]".contains(&b)) {
         out.push_str(path);
     } else {
-        escape(out, path, is_plain);
+        escape(out, path, const { &reserved_except(b"$&+,/:;=@%") });
     }
 }
