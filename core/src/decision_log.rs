@@ -1,15 +1,9 @@
 //! The decision log: a bounded record of recent flushes and deliveries, used for explanations.
 
-use alloc::{collections::VecDeque, string::String, sync::Arc, vec::Vec};
+use alloc::{collections::VecDeque, string::String, sync::Arc};
 use core::fmt;
 
-use crate::{
-    cluster::MissingPeer,
-    cow::Sorted,
-    nflog::{Key, Pending, SkipReason},
-    on_call::{HeartbeatStatus, OnCallStore},
-    time::Timestamp,
-};
+use crate::{nflog::SkipReason, time::Timestamp};
 
 /// Maximum records in the decision log, which explanations are based on: about 150 bytes each.
 pub const DECISION_LOG_RECORDS_MAX: usize = 4096;
@@ -147,25 +141,6 @@ impl DecisionKind {
 #[derive(Clone, Debug, Default)]
 pub struct DecisionLog {
     records: Arc<VecDeque<Record>>,
-    /// Set in views only. It is here because `View`, which library users construct, cannot gain a
-    /// field.
-    pub(crate) outlook: Outlook,
-}
-
-/// The state that forecasts and history queries need besides the public fields of a view.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Outlook {
-    pub(crate) pending: Sorted<Key, Pending>,
-    /// `--dispatch.flush-on-unmute`.
-    pub(crate) flushes_on_unmute: bool,
-    /// Whether history is being written.
-    pub(crate) is_recording: bool,
-    /// The end of the warm-up for restored alerts.
-    pub(crate) warm_up_ends: Timestamp,
-    pub(crate) external_url: Arc<str>,
-    pub(crate) records: OnCallStore,
-    pub(crate) heartbeats: Arc<Vec<HeartbeatStatus>>,
-    pub(crate) missing_peers: Vec<MissingPeer>,
 }
 
 impl DecisionLog {

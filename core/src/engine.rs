@@ -306,18 +306,8 @@ impl Engine {
     }
 
     pub(crate) fn view(&self) -> Arc<View> {
-        let mut decision_log = self.observers.decisions().clone();
-        decision_log.outlook.pending = self.nflog.share_pending();
-        decision_log.outlook.warm_up_ends = self.state.downtime().inhibits_until(self.now);
-        decision_log.outlook.external_url = self.dispatcher.external_url().clone();
-        decision_log.outlook.records = self.records.clone();
-        decision_log.outlook.heartbeats = self.on_call.heartbeat_statuses();
-        decision_log.outlook.flushes_on_unmute = self.settings.dispatch_flush_on_unmute;
-        decision_log.outlook.is_recording =
-            self.observers.history().is_some_and(History::is_recording);
         let mut metrics = self.observers.metrics_for_readers();
         if let Some(cluster) = self.replication.cluster() {
-            decision_log.outlook.missing_peers = cluster.missing_peers();
             metrics.gossip.set_clock_offsets(cluster.clock_offsets());
         }
         Arc::new(View {
@@ -330,7 +320,10 @@ impl Engine {
             metrics,
             cluster: self.replication.cluster().map(ClusterView::new).map(Arc::new),
             nflog: self.nflog().clone(),
-            trail: decision_log,
+            pending: self.nflog.share_pending(),
+            records: self.records.clone(),
+            heartbeats: self.on_call.heartbeat_statuses(),
+            decisions: self.observers.decisions().clone(),
             health: self.observers.health().table(),
             what_if: self.observers.what_if(),
             disk: view::disk::Disk {
@@ -338,6 +331,10 @@ impl Engine {
                 saved_at: self.storage.saved_at(),
                 history: self.observers.history().map(History::size),
             },
+            is_recording: self.observers.history().is_some_and(History::is_recording),
+            external_url: self.dispatcher.external_url().clone(),
+            flushes_on_unmute: self.settings.dispatch_flush_on_unmute,
+            warm_up_ends: self.state.downtime().inhibits_until(self.now),
             at: self.now,
             started_at: self.started_at,
         })

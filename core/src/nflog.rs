@@ -19,8 +19,6 @@ pub use self::{
     dedup::{Decision, Reason, SkipReason, decide},
     intent::Intent,
     log::{Entry, Key, Log, Value},
+    pending::Pending,
 };
-pub(crate) use self::{
-    notified::Notified,
-    pending::{FollowUp, Pending},
-};
+pub(crate) use self::{notified::Notified, pending::FollowUp};

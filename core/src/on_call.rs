@@ -44,11 +44,9 @@ pub use self::{
     roster::{Roster, Shift},
     schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
     settings::{AcknowledgementSettings, Escalation, EscalationStep},
+    store::OnCallStore,
     typed_time::{parse_printed_time, parse_shift_time},
 };
 pub(crate) use self::{
-    reach::Reach,
-    responder::Responders,
-    steps::StepTable,
-    store::{OnCallSnapshot, OnCallStore},
+    reach::Reach, responder::Responders, steps::StepTable, store::OnCallSnapshot,
 };

@@ -19,7 +19,6 @@ mod route_labels;
 mod summaries;
 
 use alloc::{borrow::Cow, sync::Arc, vec::Vec};
-use core::net::SocketAddr;
 
 pub use self::{
     list::{
@@ -31,14 +30,16 @@ use crate::{
     alert::Entry,
     cluster,
     config::{Config, Receiver},
-    cow::Snapshot,
+    cow::{Snapshot, Sorted},
     decision_log::{DecisionLog, IntegrationId},
     group::Group,
     health::{self, Health, IntegrationKey},
     id::{AlertId, RouteId},
     inhibit,
     metrics::Metrics,
-    nflog, silence,
+    nflog,
+    on_call::{HeartbeatStatus, OnCallStore},
+    silence,
     time::{Instant, Now, Timestamp},
 };
 
@@ -68,14 +69,28 @@ pub struct View {
     pub cluster: Option<Arc<ClusterView>>,
     /// The notification log: the last notification per group and integration.
     pub nflog: nflog::Log,
+    /// The pages that each integration has yet to receive.
+    pub pending: Sorted<nflog::Key, nflog::Pending>,
+    /// Acknowledgements, overrides and the other on-call records.
+    pub records: OnCallStore,
+    /// The status of each heartbeat.
+    pub heartbeats: Arc<Vec<HeartbeatStatus>>,
     /// The health of each integration.
     pub health: health::Table,
     /// The decision log.
-    pub trail: DecisionLog,
+    pub decisions: DecisionLog,
     /// The most recent what-if job.
     pub what_if: Option<compared::WhatIfJob>,
     /// The storage status.
     pub disk: disk::Disk,
+    /// Whether history is being written.
+    pub is_recording: bool,
+    /// The URL at which users reach this node.
+    pub external_url: Arc<str>,
+    /// `--dispatch.flush-on-unmute`.
+    pub flushes_on_unmute: bool,
+    /// The end of the warm-up for restored alerts.
+    pub warm_up_ends: Timestamp,
     /// The node's clocks when the view was created. Groups schedule flushes by the monotonic one.
     pub at: Now,
     /// When the node started, by the wall clock.
@@ -106,6 +121,11 @@ impl View {
         })
     }
 
+    /// Returns the failed peers that are still being retried; none if clustering is disabled.
+    pub fn missing_peers(&self) -> &[cluster::MissingPeer] {
+        self.cluster.as_ref().map_or(&[], |cluster| &cluster.missing_peers)
+    }
+
     /// Converts a monotonic instant to wall-clock time, assuming that the wall clock does not jump.
     pub fn wall_at(&self, instant: Instant) -> Timestamp {
         self.at.wall + instant.since(self.at.instant)
@@ -123,10 +143,8 @@ pub struct ClusterView {
     pub peers: Vec<cluster::Peer>,
     /// This node's position among the members, starting at 0.
     pub position: usize,
-    /// The number of failed peers that are still being retried.
-    pub failed_peers: usize,
-    /// The addresses of the failed peers.
-    pub failed: Vec<SocketAddr>,
+    /// The failed peers that are still being retried.
+    pub missing_peers: Vec<cluster::MissingPeer>,
     /// The local health score, 0 (healthy) to 7.
     pub health_score: u32,
     /// Whether this node is waiting for the state of its peers, or has yet to request it.
@@ -147,8 +165,7 @@ impl ClusterView {
             status: cluster.status(),
             peers: cluster.members().collect(),
             position: cluster.position(),
-            failed_peers: cluster.failed_peers(),
-            failed: cluster.failed_addresses(),
+            missing_peers: cluster.missing_peers(),
             health_score: cluster.health_score(),
             awaits_state: cluster.awaits_state(),
             states_missing: cluster.states_missing(),

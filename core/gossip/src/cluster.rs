@@ -617,11 +617,6 @@ impl Cluster {
         self.dialer.missing_peers().count()
     }
 
-    /// Returns the addresses of the [failed peers](Self::failed_peers).
-    pub fn failed_addresses(&self) -> Vec<SocketAddr> {
-        self.dialer.missing_peers().map(|peer| peer.address).collect()
-    }
-
     /// Returns the [failed peers](Self::failed_peers).
     #[doc(hidden)]
     pub fn missing_peers(&self) -> Vec<MissingPeer> {

@@ -73,7 +73,7 @@ impl Query {
         let is_what_if_running = view.what_if.as_ref().is_some_and(|job| job.answer.is_none());
         let mut files =
             StoredHistory::new(self.history.clone().unwrap_or_default(), is_what_if_running);
-        if view.trail.outlook.is_recording {
+        if view.is_recording {
             files.mark_live(now);
         }
         files

@@ -241,7 +241,7 @@ fn with_missing_peers(view: &View, response: Response) -> Response {
     /// Proxies refuse large headers.
     const HEADER_BYTES_MAX: usize = 2000;
     let mut list = String::new();
-    for MissingPeer { address, name, .. } in &view.trail.outlook.missing_peers {
+    for MissingPeer { address, name, .. } in view.missing_peers() {
         let separator = if list.is_empty() { "" } else { ", " };
         let mut item = format!("{separator}{address};name=");
         escape(&mut item, name.as_deref().unwrap_or_default(), is_unreserved);

@@ -496,7 +496,7 @@ impl Engine {
         engine
             .nflog
             .set_known_config(KnownConfig::new(engine.state.config().outline.clone()), false);
-        engine.records = view.trail.outlook.records.clone();
+        engine.records = view.records.clone();
         engine.nflog.set_responders(engine.records.responders());
         engine.dispatcher.start(view.at.wall, &engine.state);
         engine
@@ -522,7 +522,7 @@ impl Engine {
 
     /// Copies the pending alerts of the view's engine to a fork.
     pub(crate) fn adopt_pending(&mut self, view: &View) {
-        self.nflog.adopt_pending(view.trail.outlook.pending.clone());
+        self.nflog.adopt_pending(view.pending.clone());
     }
 
     /// Sends at once, in a fork, the notifications that were in progress for a group: those with

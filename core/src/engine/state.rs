@@ -94,10 +94,7 @@ impl State {
     pub(super) fn continue_from(&mut self, view: &View, groups: Groups) {
         self.alerts = Store::from_snapshot(&view.alerts);
         self.groups = groups.filled(&view.groups, view.at.instant);
-        // `View` cannot gain a field, so its decision log also carries the end of the warm-up.
-        let decision_log = &view.trail;
-        let warm_up_ends = decision_log.outlook.warm_up_ends;
-        self.downtime.continue_warm_up(view.at, warm_up_ends);
+        self.downtime.continue_warm_up(view.at, view.warm_up_ends);
         self.silences.set_table(view.silences.clone());
         self.inhibitor = Inhibitor::from_index(view.inhibitor.clone());
         for id in view.routed..self.alerts.end() {

@@ -7,7 +7,7 @@ use crate::time::Timestamp;
 
 /// A notification that has not been delivered yet. Hashes are ascending.
 #[derive(Clone, Debug)]
-pub(crate) struct Pending {
+pub struct Pending {
     /// When it became due.
     pub(crate) since: Timestamp,
     /// The time of the log entry that this process had then. It is not stored.

@@ -28,7 +28,7 @@ const MESSAGE_LIFE_MIN: Duration = Duration::from_secs(2 * 3600);
 
 /// All on-call records, and the changes to journal and gossip. Clones are cheap (copy-on-write).
 #[derive(Clone, Debug)]
-pub(crate) struct OnCallStore {
+pub struct OnCallStore {
     /// How long the records of stopped counts and of ended acknowledgements are kept.
     retention: Duration,
     records: Sorted<Id, Record>,

@@ -275,7 +275,7 @@ impl<'a> Subject<'a> {
         let part = View { alerts: alerts.snapshot(), groups: groups.snapshot(), ..view.clone() };
         let settings = Settings {
             alerts_gc_interval: FOREVER,
-            dispatch_flush_on_unmute: view.trail.outlook.flushes_on_unmute,
+            dispatch_flush_on_unmute: view.flushes_on_unmute,
             ..simulation_settings(&Settings::default())
         };
         let members = self.groups.iter().flat_map(|it| it.members.iter());

@@ -139,7 +139,7 @@ fn members(cx: Context<'_>) -> Markup {
                             }
                         }
                     }
-                    @for MissingPeer { address, name, .. } in &cx.view.trail.outlook.missing_peers {
+                    @for MissingPeer { address, name, .. } in &cluster.missing_peers {
                         tr {
                             th scope="row" {
                                 @match name {
@@ -166,7 +166,7 @@ fn sync_status(cluster: &ClusterView) -> String {
     if cluster.status.as_str() != "ready" {
         return "waiting for gossip to settle".to_string();
     }
-    match (cluster.states_missing, cluster.failed_peers, cluster.queued) {
+    match (cluster.states_missing, cluster.missing_peers.len(), cluster.queued) {
         (0, 0, 0) if cluster.peers.len() < 2 => "no peers yet".to_string(),
         (0, 0, 0) => "in sync".to_string(),
         (0, 0, queued) => format!("{} queued for gossip", plural(queued, "change")),

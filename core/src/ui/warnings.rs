@@ -187,7 +187,7 @@ fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
             anchor: "#configuration",
         });
     }
-    let missing = cx.view.trail.outlook.missing_peers.iter();
+    let missing = cx.view.missing_peers().iter();
     let names = missing
         .map(|peer| peer.name.as_deref().map_or_else(|| peer.address.to_string(), String::from));
     all.extend(naming("Cluster member", &Vec::from_iter(names), "unreachable", "#members"));

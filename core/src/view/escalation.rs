@@ -100,7 +100,7 @@ impl View {
         entry: &Entry,
         since: Timestamp,
     ) -> Vec<&ManualEscalation> {
-        let all = self.trail.outlook.records.manual_escalations().since(entry.nflog_hash, since);
+        let all = self.records.manual_escalations().since(entry.nflog_hash, since);
         let mut all = Vec::from_iter(all.map(|it| &*it.1));
         all.sort_by_key(|it| it.at);
         all
@@ -114,7 +114,7 @@ impl View {
         now: Timestamp,
     ) -> Option<Duty> {
         let source = &self.config.tree.route(group.route).receiver;
-        let responders = self.trail.outlook.records.responders().receivers([entry.nflog_hash]);
+        let responders = self.records.responders().receivers([entry.nflog_hash]);
         self.schedule(now).with(&responders).duty(
             (source, receiver),
             firing::start(&entry.alert),
@@ -228,7 +228,7 @@ impl View {
         route: &'a Route,
         entry: &'a Entry,
     ) -> impl Iterator<Item = &'a Arc<str>> {
-        let responders = self.trail.outlook.records.responders().of(entry.nflog_hash);
+        let responders = self.records.responders().of(entry.nflog_hash);
         let responders = responders.filter(|(_, responder)| responder.is_active());
         let steps = self.config.extensions().steps.get(&route.receiver);
         let reached = steps.into_iter().flat_map(move |steps| {

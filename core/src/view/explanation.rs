@@ -55,7 +55,7 @@ impl View {
             groups.iter().any(|(group, _)| group.key == record.group_key)
                 && !(is_left_out && record.what.integration().is_some())
         };
-        let records = self.trail.latest().filter(concerns_alert).take(EXPLAINED_RECORDS_MAX);
+        let records = self.decisions.latest().filter(concerns_alert).take(EXPLAINED_RECORDS_MAX);
         let records = records.collect();
         Some(Explanation { entry, muting, groups, records })
     }

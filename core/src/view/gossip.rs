@@ -29,7 +29,7 @@ impl ClusterView {
                 "alertmanager_cluster_failed_peers",
                 "Number of peers that failed, left or were never reached, and are still being \
                  retried.",
-                self.failed_peers,
+                self.missing_peers.len(),
             ),
             (
                 "alertmanager_cluster_health_score",

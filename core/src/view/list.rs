@@ -226,9 +226,7 @@ impl View {
 
     /// Returns whether an alert exists and can inhibit others.
     pub(super) fn can_inhibit(&self, id: AlertId, now: Timestamp) -> bool {
-        self.alerts
-            .get(id.0)
-            .is_some_and(|entry| entry.can_inhibit(now, self.trail.outlook.warm_up_ends))
+        self.alerts.get(id.0).is_some_and(|entry| entry.can_inhibit(now, self.warm_up_ends))
     }
 
     /// Returns the muting status of an alert at `now`.

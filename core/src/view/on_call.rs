@@ -17,12 +17,12 @@ use crate::{
 impl View {
     /// Returns the heartbeats with their state, sorted by name.
     pub fn heartbeats(&self) -> &[HeartbeatStatus] {
-        &self.trail.outlook.heartbeats
+        &self.heartbeats
     }
 
     /// Returns all known overrides, including ended ones.
     pub const fn overrides(&self) -> &Overrides {
-        self.trail.outlook.records.overrides()
+        self.records.overrides()
     }
 
     /// Returns the function that says who is on call.
@@ -32,7 +32,7 @@ impl View {
 
     /// Returns all known acknowledgements.
     pub const fn acknowledgements(&self) -> &Acknowledgements {
-        self.trail.outlook.records.acknowledgements()
+        self.records.acknowledgements()
     }
 
     /// Returns the active acknowledgement of an alert that fires.
@@ -58,16 +58,16 @@ impl View {
     /// Returns the receivers that were paged by hand for the alerts of a group, sorted.
     pub(crate) fn responders(&self, group: &Group) -> Vec<Arc<str>> {
         let members = group.members.iter().filter_map(|id| self.alerts.get(id.0));
-        self.trail.outlook.records.responders().receivers(members.map(|entry| entry.nflog_hash))
+        self.records.responders().receivers(members.map(|entry| entry.nflog_hash))
     }
 
     /// Returns the receivers that were paged by hand for an alert, also in an earlier firing.
     pub(crate) fn responders_of(&self, entry: &Entry) -> impl Iterator<Item = &Arc<str>> {
-        self.trail.outlook.records.responders().of(entry.nflog_hash).map(|(receiver, _)| receiver)
+        self.records.responders().of(entry.nflog_hash).map(|(receiver, _)| receiver)
     }
 
     pub(crate) fn schedule(&self, now: Timestamp) -> Schedule<'_> {
-        self.config.step_schedule(&self.trail.outlook.records, now)
+        self.config.step_schedule(&self.records, now)
     }
 
     /// Returns the past and future steps of a firing alert, earliest first. Before its first flush,

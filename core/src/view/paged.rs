@@ -58,6 +58,6 @@ impl Pages<'_> {
 
 impl View {
     pub(crate) fn pages(&self) -> Pages<'_> {
-        Pages { config: &self.config, log: &self.nflog, pending: &self.trail.outlook.pending }
+        Pages { config: &self.config, log: &self.nflog, pending: &self.pending }
     }
 }

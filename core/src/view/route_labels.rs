@@ -32,7 +32,7 @@ impl View {
             group_labels: group.labels.clone(),
             route_labels: Labels::empty(),
             alerts: alerts.into(),
-            external_url: self.trail.outlook.external_url.clone(),
+            external_url: self.external_url.clone(),
             tick: now,
             flush: group.flushes,
         };

@@ -118,7 +118,7 @@ fn is_prompt(stamp: LinkStamp, at: Timestamp) -> bool {
 /// Returns whether an alert has fired at every flush since the notification. After a flap it has a
 /// later start, but its escalation has kept counting, or no notification has had that start.
 fn is_same_firing(view: &View, stamp: LinkStamp, entry: &Entry, sent: &Deliveries<'_>) -> bool {
-    let mut counts = view.trail.outlook.records.counts(entry.nflog_hash);
+    let mut counts = view.records.counts(entry.nflog_hash);
     let has_peers = view.cluster.as_ref().is_some_and(|it| it.peers.len() > 1);
     let spread = if has_peers { POST_SPREAD } else { Duration::ZERO };
     firing::started_by(entry, stamp.covers_until + spread)

@@ -141,7 +141,11 @@ pub(super) fn section(cx: Context<'_>) -> Markup {
     let used = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
     let mut rows = Vec::from_iter(used.map(|it| Row::of(cx, it)));
     rows.sort_by_key(|row| !row.needs_attention(cx));
-    let has_peers = cx.view.cluster.as_ref().is_some_and(|it| it.peers.len() + it.failed_peers > 1);
+    let has_peers = cx
+        .view
+        .cluster
+        .as_ref()
+        .is_some_and(|cluster| cluster.peers.len() + cluster.missing_peers.len() > 1);
     html! {
         section.card.flat #receivers aria-labelledby="rh" {
             h2.head #rh {

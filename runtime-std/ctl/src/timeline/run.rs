@@ -216,7 +216,7 @@ fn why(run: &Run<Observer>, flush: &Flush) -> String {
     if resolved {
         return "the alert has resolved, and no resolved notification is due".to_owned();
     }
-    let mut decisions = view.trail.latest().take_while(|record| record.at >= flush.at);
+    let mut decisions = view.decisions.latest().take_while(|record| record.at >= flush.at);
     let reason = decisions.find_map(|record| match record.what {
         _ if record.group_key != flush.group || record.receiver != flush.receiver => None,
         DecisionKind::Skipped { reason: SkipReason::RepeatNotDue { .. }, .. } => None,
