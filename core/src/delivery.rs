@@ -39,12 +39,11 @@ pub(crate) use self::{
     accounts::TokenFileError,
     backoff::{RATE_LIMIT_WAIT_MAX, RETRY_WAIT_MAX},
     effect::{Failure, FailureScope, Polled, Progress, SentMessage},
-    plan::Role,
     state::IntentWrite,
 };
 pub use self::{
     effect::{Attempted, Effect, End, Finished, Ids, StepDone, StepWork},
-    plan::{Basis, DeliveryPurpose, Hashes, Plan},
+    plan::{Basis, Hashes, Plan, Role},
 };
 use crate::{
     client::{
@@ -152,14 +151,9 @@ impl Deliveries {
 
     /// Begins a delivery. Poll afterwards.
     pub fn open(&mut self, now: Instant, plan: Plan) -> DeliveryId {
-        self.open_as(now, Role::of(plan.errand), plan)
-    }
-
-    /// Like [`open`](Self::open), with a role that the plan's purpose does not imply.
-    pub(crate) fn open_as(&mut self, now: Instant, role: Role, plan: Plan) -> DeliveryId {
         let id = DeliveryId(self.next_id.next());
         let due = plan.due;
-        self.table.insert(id, Box::new(Delivery::new(now, plan, role)));
+        self.table.insert(id, Box::new(Delivery::new(now, plan)));
         if due <= now {
             self.emit(Effect::Decide(id));
         } else {
@@ -549,7 +543,7 @@ impl Deliveries {
         let delivery = self.withdraw(now, id)?;
         let deadline = now + delivery.time_limit;
         let plan = Plan { integration, due: now, deadline, ..delivery.plan };
-        let id = self.open_as(now, delivery.role, plan);
+        let id = self.open(now, plan);
         // The canceled request may have been received.
         self.table.get_mut(&id).expect("just opened").is_unconfirmed = delivery.is_unconfirmed;
         Some(id)
@@ -582,7 +576,6 @@ impl Deliveries {
         loop {
             match self.effects.pop_front()? {
                 Progress::Effect(effect) => return Some(effect),
-                Progress::Finished(_, finished) => return Some(Effect::Finished(finished)),
                 _ => {}
             }
         }
@@ -606,7 +599,7 @@ impl Deliveries {
 
     /// Returns the role of a delivery that has not ended.
     pub(crate) fn role(&self, id: DeliveryId) -> Option<Role> {
-        self.table.get(&id).map(|delivery| delivery.role)
+        self.table.get(&id).map(|delivery| delivery.plan.role)
     }
 
     /// Returns the deliveries that wait for a decision.
@@ -760,8 +753,7 @@ impl Deliveries {
         if let Some(poll) = delivery.poll {
             return self.report_poll(id, *poll, retry("no response in time"));
         }
-        let role = delivery.role;
-        self.effects.push_back(Progress::Finished(role, Box::new(delivery.finished(id, end, now))));
+        self.emit(Effect::Finished(Box::new(delivery.finished(id, end, now))));
     }
 
     /// Removes a delivery and aborts its current operation.

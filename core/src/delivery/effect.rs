@@ -3,7 +3,7 @@
 use alloc::{boxed::Box, collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::plan::{Plan, Role};
+use super::plan::Plan;
 use crate::{
     client::{Cause, Exchange, Outcome, SessionInput, smtp::Session},
     id::{Counter, DeliveryId, ReadId, SendId, WorkId},
@@ -53,10 +53,8 @@ pub enum Effect {
 /// An [`Effect`], or a report that only the node needs.
 #[derive(Debug)]
 pub(crate) enum Progress {
-    /// An effect other than [`Effect::Finished`].
+    /// An effect.
     Effect(Effect),
-    /// A delivery with this role has ended.
-    Finished(Role, Box<Finished>),
     /// An attempt that will be retried has failed with another error than the one before.
     NewError(Box<Attempted>, Cause),
     /// An attempt failed and will be retried.
@@ -71,7 +69,6 @@ pub(crate) enum Progress {
 #[derive(Debug)]
 pub(crate) struct SentMessage {
     pub(crate) plan: Plan,
-    pub(crate) role: Role,
     pub(crate) references: Vec<Reference>,
     /// The reply code in the text.
     pub(crate) code: Option<u32>,

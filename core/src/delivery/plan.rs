@@ -28,8 +28,8 @@ pub struct Plan {
     pub due: Instant,
     /// When the delivery must end. A wait before the first attempt extends it by the same amount.
     pub deadline: Instant,
-    /// The purpose of the delivery.
-    pub errand: DeliveryPurpose,
+    /// The kind of delivery.
+    pub role: Role,
     /// The route's repeat interval, for the decision and the log entry.
     pub repeat_interval: Duration,
     /// The basis of the current decision.
@@ -53,30 +53,18 @@ impl Plan {
     }
 }
 
-/// The purpose of a delivery.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum DeliveryPurpose {
+/// The kind of a delivery, which says who decides about it and takes its result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
     /// The notification of a group.
-    #[default]
     Group,
     /// A notification to a fallback receiver, with alerts that another receiver did not get.
-    StandIn,
-    /// A summary of pages whose alerts resolved long ago, or its resolution.
-    OldPages,
-    /// A delivery outside the notification log, such as a receiver test.
-    Test,
-}
-
-/// The kind of a delivery, which says who decides about it and takes its result. It refines the
-/// released [`DeliveryPurpose`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Role {
-    /// The notification of a group.
-    Group,
-    /// The notification of a fallback receiver.
     Digest,
     /// One attempt for the notifications of several groups that are above a limit.
-    Summary,
+    Summary {
+        /// Whether the notification that opened the summary is a digest.
+        is_fallback: bool,
+    },
     /// One attempt for the old pages of several groups.
     OldSummary,
     /// The message that somebody has acknowledged alerts.
@@ -85,22 +73,19 @@ pub(crate) enum Role {
     Handoff,
     /// A request for the receipt of a message, or for the replies to it.
     Poll,
+    /// A test notification, which no rule delays.
     ReceiverTest,
 }
 
 impl Role {
-    pub(super) const fn of(purpose: DeliveryPurpose) -> Self {
-        match purpose {
-            DeliveryPurpose::Group => Self::Group,
-            DeliveryPurpose::StandIn => Self::Digest,
-            DeliveryPurpose::OldPages => Self::OldSummary,
-            DeliveryPurpose::Test => Self::ReceiverTest,
-        }
+    /// Returns whether the delivery counts as the notification of a fallback receiver.
+    pub(crate) const fn is_fallback(self) -> bool {
+        matches!(self, Self::Digest | Self::Summary { is_fallback: true })
     }
 
     /// Returns whether the delivery sends pages, so that its result enters the notification log.
     pub(crate) const fn carries_pages(self) -> bool {
-        matches!(self, Self::Group | Self::Digest | Self::Summary | Self::OldSummary)
+        matches!(self, Self::Group | Self::Digest | Self::Summary { .. } | Self::OldSummary)
     }
 }
 

@@ -24,11 +24,12 @@ impl Deliveries {
 
     /// Starts a poll, which ends with [`Progress::Polled`].
     pub(crate) fn open_poll(&mut self, ids: &mut Ids, plan: Plan, poll: Poll) -> DeliveryId {
+        debug_assert_eq!(plan.role, Role::Poll, "the role says who takes the result");
         let (id, now) = (DeliveryId(self.next_id.next()), plan.due);
         if Places::apply_to(&plan) {
             self.places.occupy(now, id);
         }
-        let mut delivery = Box::new(Delivery::new(now, plan, Role::Poll));
+        let mut delivery = Box::new(Delivery::new(now, plan));
         delivery.decision = Some(Decided { reason: Reason::Unknown, stored: BTreeMap::new() });
         (delivery.generation, delivery.poll) = (self.generation, Some(Box::new(poll)));
         self.table.insert(id, delivery);
@@ -50,7 +51,6 @@ impl Deliveries {
         });
         let sent = SentMessage {
             plan: delivery.plan.clone(),
-            role: delivery.role,
             code: attempt.news().reply_code.as_ref().and_then(|it| it.parse().ok()),
             edits,
             is_follow_up: stored.contains_key(DEFERRED),

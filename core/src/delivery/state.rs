@@ -4,7 +4,7 @@ use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc};
 use core::time::Duration;
 
 use super::{
-    DeliveryPurpose, Plan, Role,
+    Plan,
     effect::{Attempted, End, Finished, StepDone},
 };
 use crate::{
@@ -61,7 +61,6 @@ pub(crate) struct IntentWrite {
 #[derive(Debug)]
 pub(super) struct Delivery {
     pub(super) plan: Plan,
-    pub(super) role: Role,
     /// The last decision, until an attempt turns it into a job.
     pub(super) decision: Option<Decided>,
     /// The changes that the next attempt reports, unless they are the default.
@@ -99,7 +98,7 @@ pub(super) struct Delivery {
 }
 
 impl Delivery {
-    pub(super) fn new(now: Instant, plan: Plan, role: Role) -> Self {
+    pub(super) fn new(now: Instant, plan: Plan) -> Self {
         Self {
             account_wait: None,
             attempt_began: None,
@@ -122,7 +121,6 @@ impl Delivery {
             first_began: None,
             last_error: None,
             plan,
-            role,
         }
     }
 
@@ -165,11 +163,10 @@ impl Delivery {
         })
     }
 
-    /// Returns the delivery's deadline. A notification waits for its first attempt however long
-    /// that takes; a receiver test does not, since a caller waits for it.
+    /// Returns the delivery's deadline. Pages wait for their first attempt however long that
+    /// takes. A receiver test, a notice or a poll does not, since it is useless when late.
     pub(super) fn deadline(&self) -> Option<Instant> {
-        (self.attempts > 0 || self.plan.errand == DeliveryPurpose::Test)
-            .then_some(self.plan.deadline)
+        (self.attempts > 0 || !self.plan.role.carries_pages()).then_some(self.plan.deadline)
     }
 
     pub(super) fn timed_out(&self) -> End {

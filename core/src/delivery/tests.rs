@@ -159,7 +159,7 @@ fn plan_of(alerts: Vec<NotificationAlert>, kind: Kind) -> Plan {
         as_of: Timestamp::EPOCH,
         since: ms(0),
         due: ms(0),
-        errand: DeliveryPurpose::Group,
+        role: Role::Group,
         basis: BASIS,
         deadline: ms(301_000),
         repeat_interval: Duration::from_secs(3600),

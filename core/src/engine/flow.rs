@@ -43,7 +43,7 @@ use crate::{
     },
     cluster::{Cluster, Source},
     config::{Config, Receiver},
-    delivery::{DeliveryPurpose, Effect, End, Finished},
+    delivery::{Effect, End, Finished, Role},
     event::{Event, SilenceChange},
     group::{FlushResult, KeepResolved},
     id::{AlertId, FlushId, GroupId},
@@ -805,7 +805,8 @@ impl Engine {
         let is_delivered = matches!(finished.end, End::Delivered(_));
         let was_sent = is_delivered && finished.attempts > 0;
         if was_sent
-            && !matches!(plan.errand, DeliveryPurpose::StandIn | DeliveryPurpose::OldPages)
+            && !plan.role.is_fallback()
+            && plan.role != Role::OldSummary
             && self.state.groups().flush_in_progress(plan.flight).is_none()
         {
             // A reload may have removed the group that would resolve these alerts.

@@ -171,6 +171,9 @@ impl Notifier {
             }
             match self.deliveries.poll_progress() {
                 Some(Progress::Effect(Effect::Decide(id))) => self.on_decide(cx, id),
+                Some(Progress::Effect(Effect::Finished(finished))) => {
+                    return Some(self.on_finished(cx, finished));
+                }
                 Some(Progress::Effect(effect)) => return Some(Report::Effect(effect)),
                 Some(Progress::Retrying(id, failure)) => self.on_retrying(cx, id, *failure),
                 Some(Progress::NewError(attempt, cause)) => {
@@ -178,9 +181,6 @@ impl Notifier {
                 }
                 Some(Progress::Sent(id, sent)) => self.on_sent(cx, id, &sent),
                 Some(Progress::Polled(id, polled)) => self.on_polled(cx, ids, id, *polled),
-                Some(Progress::Finished(role, finished)) => {
-                    return Some(self.on_finished(cx, role, finished));
-                }
                 None => {
                     if let Some(id) = self.throttles.admit(now) {
                         self.deliveries.decide_now(id);
@@ -198,7 +198,7 @@ impl Notifier {
         let Some(role) = self.deliveries.role(id) else { return };
         match role {
             Role::Group | Role::Digest => self.decide(cx, id),
-            Role::Summary => self.decide_summary(cx, id),
+            Role::Summary { .. } => self.decide_summary(cx, id),
             Role::OldSummary => self.decide_old_summary(cx, id),
             Role::Notice | Role::Handoff => {
                 self.notices.decide(cx, &mut self.deliveries, id, self.is_stopping);
@@ -213,7 +213,7 @@ impl Notifier {
         let Some(role) = self.deliveries.role(id) else { return };
         match role {
             Role::Group | Role::Digest => self.on_failed_attempt(cx, id, failure),
-            Role::Summary => self.on_failed_summary_attempt(cx, id, failure),
+            Role::Summary { .. } => self.on_failed_summary_attempt(cx, id, failure),
             Role::OldSummary => self.on_failed_old_summary_attempt(cx, id, failure),
             Role::Notice | Role::Handoff => self.notices.on_failed_attempt(id, failure),
             Role::Poll | Role::ReceiverTest => {}
@@ -221,15 +221,15 @@ impl Notifier {
     }
 
     #[inline]
-    fn on_finished(&mut self, cx: &mut Context<'_>, role: Role, finished: Box<Finished>) -> Report {
+    fn on_finished(&mut self, cx: &mut Context<'_>, finished: Box<Finished>) -> Report {
         let was_accepted = matches!(finished.end, End::Delivered(_)) && finished.attempts > 0;
         if was_accepted && !self.old_summaries.is_empty() {
             self.on_integration_works(cx, &finished.plan.log_key);
         }
-        match role {
+        match finished.plan.role {
             Role::Group | Role::Digest => self.finish(cx, &finished),
             Role::OldSummary => self.finish_old_summary(cx, &finished),
-            Role::Summary => self.finish_summary(cx, &finished),
+            Role::Summary { .. } => self.finish_summary(cx, &finished),
             Role::Notice | Role::Handoff => self.notices.on_finished(cx, &finished),
             Role::Poll => unreachable!("a poll ends with `Progress::Polled`"),
             Role::ReceiverTest => {
@@ -296,7 +296,7 @@ impl Notifier {
                     self.open[id].failed_at = None;
                     self.deliveries.decide_now(id);
                 }
-                Some(Role::Summary | Role::OldSummary) => self.deliveries.decide_now(id),
+                Some(Role::Summary { .. } | Role::OldSummary) => self.deliveries.decide_now(id),
                 _ => {}
             }
         }

@@ -32,7 +32,7 @@ use crate::{
     client::{Exchange, HttpResponse, SendError},
     config::{self, Config},
     decision_log::{DecisionKind, DecisionLog, Record},
-    delivery::{Deliveries, DeliveryPurpose, End, Finished},
+    delivery::{Deliveries, End, Finished},
     digest_key::is_digest,
     event::{Event, Level, Part, SilenceChange},
     group::FlushResult,
@@ -338,7 +338,7 @@ impl Observers {
             Observation::Finished(finished)
                 if matches!(finished.end, End::Delivered(_)) && finished.attempts > 0 =>
             {
-                if finished.plan.errand == DeliveryPurpose::StandIn
+                if finished.plan.role.is_fallback()
                     && let Some(receiver) = cx.notifier.replaced_receiver(&finished.plan.log_key)
                 {
                     log(Event::ReceiverReplaced {

@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    delivery::{Basis, DeliveryPurpose, Hashes, Plan},
+    delivery::{Basis, Hashes, Plan, Role},
     id::{FlushId, GroupId},
     nflog::hashes::list,
     notify::{Integration, Notification, NotificationAlert},
@@ -60,6 +60,7 @@ fn sorted_hashes<'a>(alerts: impl Iterator<Item = &'a NotificationAlert> + Clone
 /// Returns the plan of a delivery that no group and no log entry depends on.
 pub(super) fn side_plan(
     now: Now,
+    role: Role,
     notification: Notification,
     integration: Arc<Integration>,
     timeout: Duration,
@@ -73,7 +74,7 @@ pub(super) fn side_plan(
         since: now.instant,
         due: now.instant,
         deadline: now.instant + timeout,
-        errand: DeliveryPurpose::Test,
+        role,
         repeat_interval: timeout,
         basis: Basis { wall: now.wall, entry: None },
         hashes: Hashes::default(),

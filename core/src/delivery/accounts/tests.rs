@@ -9,7 +9,7 @@ use crate::{
         oauth2::ACCOUNT_WAIT_MAX,
     },
     delivery::{
-        Basis, Deliveries, DeliveryPurpose, Hashes, Plan,
+        Basis, Deliveries, Hashes, Plan, Role,
         effect::{Effect, End, Ids},
     },
     id::{FlushId, SendId},
@@ -63,7 +63,7 @@ impl Bench {
                 as_of: Timestamp::EPOCH,
                 since: self.now,
                 due: self.now,
-                errand: DeliveryPurpose::Group,
+                role: Role::Group,
                 basis: Basis { wall: Timestamp::EPOCH, entry: None },
                 deadline: self.now + Duration::from_secs(300),
                 repeat_interval: Duration::from_secs(3600),

@@ -21,7 +21,7 @@ use crate::{
     },
     cluster::Cluster,
     decision_log::IntegrationId,
-    delivery::{Attempted, DeliveryPurpose, End, Finished},
+    delivery::{Attempted, End, Finished},
     engine::{
         naming::{integration_id_of, integration_name},
         notifier::{Undelivered, Wait},
@@ -318,7 +318,7 @@ impl History {
             End::Delivered(_) | End::Failed { .. } | End::Skipped(_) => return,
         };
         let plan = &finished.plan;
-        if plan.errand == DeliveryPurpose::Test {
+        if !plan.role.carries_pages() {
             return;
         }
         let integration =
@@ -344,7 +344,7 @@ impl History {
             took: finished.took,
             alerts: plan.notification.alerts.clone(),
             sends_resolved: plan.integration.send_resolved,
-            is_fallback: plan.errand == DeliveryPurpose::StandIn,
+            is_fallback: plan.role.is_fallback(),
             outcome,
             identity: entry.map(|entry| peer::identity(&plan.log_key, entry)),
         };

@@ -6,7 +6,7 @@ use core::{cmp::Reverse, time::Duration};
 use super::{Absent, Departed, ENTRY_STEP, UNCONFIRMED_DEPARTED_MAX};
 use crate::{
     alert::{self, AtStop, Mark, firing},
-    delivery::{DeliveryPurpose, Plan},
+    delivery::Plan,
     nflog::{
         Notified,
         hashes::{has, with},
@@ -46,7 +46,7 @@ impl Successor<'_> {
         let left_out: Vec<u64> =
             old.into_iter().flat_map(Notified::open).filter(is_left_out).collect();
         // A digest records resolutions so that it does not forward a resolved alert again.
-        let has_resolutions = has_peers || plan.errand == DeliveryPurpose::StandIn;
+        let has_resolutions = has_peers || plan.role.is_fallback();
         if !has_resolutions && left_out.is_empty() {
             return (sent.firing.clone(), notes);
         }
@@ -178,7 +178,7 @@ impl Successor<'_> {
         all.retain(|resolution| self.plan.as_of.since(resolution.at) < RESOLUTIONS_AGE_MAX);
         all.sort_unstable_by_key(|resolution| (Reverse(resolution.at), resolution.hash));
         // A digest keeps all resolutions: after a restart, it would forward the dropped ones again.
-        if self.plan.errand != DeliveryPurpose::StandIn {
+        if !self.plan.role.is_fallback() {
             all.truncate(RESOLUTIONS_MAX);
         }
         let alerts = self.plan.notification.alerts.iter();

@@ -204,8 +204,12 @@ impl Notifier {
         let plan = &sent.plan;
         let Some(follower) = plan.integration.kind.follower() else { return };
         self.polls.on_accepted(now.instant, &plan.integration);
-        match sent.role {
-            Role::Group | Role::Digest | Role::Summary | Role::OldSummary | Role::Handoff => {
+        match plan.role {
+            Role::Group
+            | Role::Digest
+            | Role::Summary { .. }
+            | Role::OldSummary
+            | Role::Handoff => {
                 let messages = tracking::record(cx, sent);
                 if cx.state.config.queues_calls(&plan.log_key) {
                     for call in messages {

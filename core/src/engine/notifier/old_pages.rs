@@ -23,7 +23,7 @@ use super::{
     },
 };
 use crate::{
-    delivery::Plan,
+    delivery::{Plan, Role},
     digest_key::is_digest,
     engine::{
         context::Context,
@@ -348,7 +348,13 @@ impl Notifier {
                     let settings = cx.state.config.integration(integration);
                     let settings = settings.expect("a page without an integration is not due");
                     let alone = old_pages::notification_of(page, self.external_url.clone());
-                    let plan = side_plan(cx.state.now, alone, settings.clone(), GATHER_TIME);
+                    let plan = side_plan(
+                        cx.state.now,
+                        Role::OldSummary,
+                        alone,
+                        settings.clone(),
+                        GATHER_TIME,
+                    );
                     self.deliveries.job_for(&plan).destination(cx.state.now.wall)
                 });
                 Kind::Pages { destination }

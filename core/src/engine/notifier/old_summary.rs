@@ -23,7 +23,7 @@ use super::{
     },
 };
 use crate::{
-    delivery::{Basis, DeliveryPurpose, End, Failure, Finished, Hashes, Plan},
+    delivery::{Basis, End, Failure, Finished, Hashes, Plan, Role},
     digest_key::{OLD_PAGES_KEY, is_digest},
     engine::{
         context::Context,
@@ -139,9 +139,14 @@ impl Notifier {
         let since = pages.iter().map(|page| page.since).fold(now.wall, Ord::min);
         let plan = Plan {
             log_key: integration.clone(),
-            errand: DeliveryPurpose::OldPages,
             since: now.instant.before(now.wall.since(since)),
-            ..side_plan(now, content.notification.clone(), settings, GROUP_INTERVAL)
+            ..side_plan(
+                now,
+                Role::OldSummary,
+                content.notification.clone(),
+                settings,
+                GROUP_INTERVAL,
+            )
         };
         (plan, content)
     }

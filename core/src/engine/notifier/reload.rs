@@ -41,7 +41,7 @@ impl Notifier {
                     self.follow_group(cx, id);
                     self.follow_integration(cx, id);
                 }
-                Some(Role::Summary) => self.end_obsolete_summary(cx, id),
+                Some(Role::Summary { .. }) => self.end_obsolete_summary(cx, id),
                 _ => {}
             }
         }

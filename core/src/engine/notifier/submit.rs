@@ -13,7 +13,7 @@ use super::{
     stages::{dedup, withdraw},
 };
 use crate::{
-    delivery::{Basis, DeliveryPurpose, Plan, state::FLUSH_TIME_MIN},
+    delivery::{Basis, Plan, Role, state::FLUSH_TIME_MIN},
     engine::{
         context::Context,
         notification_log::{Cause, is_same_integration},
@@ -316,7 +316,7 @@ fn plan_of(
         since,
         due: now.instant,
         deadline: now.instant + flush.group_interval.max(FLUSH_TIME_MIN),
-        errand: if is_group { DeliveryPurpose::Group } else { DeliveryPurpose::StandIn },
+        role: if is_group { Role::Group } else { Role::Digest },
         basis: Basis { wall: now.wall, entry: None },
         repeat_interval: flush.repeat_interval,
         log_key,

@@ -93,7 +93,7 @@ impl Notifier {
         let goes_first = |id: DeliveryId| {
             let Some(plan) = self.deliveries.plan(id) else { return false };
             let priority = match self.deliveries.role(id) {
-                Some(Role::Summary) => self.summaries.priority(id),
+                Some(Role::Summary { .. }) => self.summaries.priority(id),
                 Some(Role::OldSummary) => return false,
                 _ => {
                     let open = &self.open[id];

@@ -13,7 +13,7 @@ use core::time::Duration;
 use crate::{
     alert::Alert,
     config::Config,
-    delivery::{Basis, Deliveries, End, Finished, Plan, SentMessage},
+    delivery::{Basis, Deliveries, End, Finished, Plan, Role, SentMessage},
     engine::{naming::integration_name, submission::side_plan},
     id::{CallId, DeliveryId},
     label::Labels,
@@ -318,7 +318,8 @@ impl ReceiverTests {
             notification.alerts = [alert].into();
             notification.flush = 2;
         }
-        let plan = side_plan(now, notification, integration, RECEIVER_TEST_TIMEOUT);
+        let plan =
+            side_plan(now, Role::ReceiverTest, notification, integration, RECEIVER_TEST_TIMEOUT);
         test.unfinished += 1;
         let id = deliveries.open(now.instant, plan);
         self.deliveries.insert(id, delivery);

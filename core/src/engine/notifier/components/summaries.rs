@@ -181,9 +181,11 @@ impl Summaries {
         }
         let deadline = due + plan.deadline.since(plan.due);
         let log_key = scope.key.clone();
-        let mut own = Plan { flight: NO_FLUSH, since: due, due, deadline, log_key, ..plan.clone() };
+        let role = Role::Summary { is_fallback: plan.role.is_fallback() };
+        let mut own =
+            Plan { flight: NO_FLUSH, role, since: due, due, deadline, log_key, ..plan.clone() };
         Arc::make_mut(&mut own.notification).group_key = scope.key.group_key.clone();
-        let id = deliveries.open_as(now, Role::Summary, own);
+        let id = deliveries.open(now, own);
         // It is decided before it is due, so that a call can take its place in the line.
         deliveries.wait(id, (due > now).then_some(now));
         self.by_scope.insert(scope.clone(), id);

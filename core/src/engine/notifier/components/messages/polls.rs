@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     client::Outcome,
-    delivery::{Deliveries, Ids, Polled},
+    delivery::{Deliveries, Ids, Polled, Role},
     engine::{
         context::Context,
         notifier::facts::{
@@ -267,7 +267,8 @@ impl Polls {
             None => demand.integration.log_key(&"".into(), &user.receiver),
         };
         let notification = notification_of(cx, &key, &alerts, &self.external_url);
-        let plan = side_plan(now, notification, demand.integration.clone(), POLL_TIMEOUT);
+        let plan =
+            side_plan(now, Role::Poll, notification, demand.integration.clone(), POLL_TIMEOUT);
         let poll = Poll {
             query: subject.query.clone(),
             since: since - CLOCK_SKEW_MAX,

@@ -69,18 +69,18 @@ pub(crate) fn record(cx: &mut Context<'_>, sent: &SentMessage) -> Vec<MessageId>
     let (firing, mut resolved_since): (Vec<_>, Vec<_>) = sent_as_firing.partition(|copy| {
         let stored = cx.state.alerts.find_hashed(copy.fingerprint, copy.hash);
         // An old page is not about the firing that its alert may have now.
-        sent.role != Role::OldSummary
+        plan.role != Role::OldSummary
             && stored.is_some_and(|id| !cx.state.alert(id).alert.is_resolved(now))
     });
     // No reply covers an alert that has resolved. The record needs it only if a failed receipt
     // could undo its delivery.
-    if !abilities.receipts || !sent.role.carries_pages() {
+    if !abilities.receipts || !plan.role.carries_pages() {
         resolved_since.clear();
     }
     let alerts = firing.iter().chain(&resolved_since).map(|copy| (copy.hash, copy.fingerprint.0));
     let alerts = sorted(alerts.collect());
     let covers_until = firing.iter().map(|copy| copy.alert.starts_at.at).fold(plan.as_of, Ord::max);
-    let has_ended = |copy| sent.role == Role::OldSummary || is_revived(cx, plan, copy);
+    let has_ended = |copy| plan.role == Role::OldSummary || is_revived(cx, plan, copy);
     let revived = Vec::from_iter(resolved_since.iter().filter(|copy| has_ended(copy)));
 
     // The numbers of an SMS share a code. Other messages are answered one by one, and an edited one

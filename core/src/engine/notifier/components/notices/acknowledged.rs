@@ -11,6 +11,7 @@ use core::time::Duration;
 
 use super::running::{NOTICE_TIMEOUT, Notice, Subject};
 use crate::{
+    delivery::Role,
     engine::{
         context::Context,
         notifier::facts::{
@@ -153,7 +154,7 @@ pub(crate) fn notices(
         notification.alerts = annotate(&notification.alerts, acknowledgement);
         // Services that drop duplicates then drop those of other members too.
         notification.tick = acknowledgement.starts_at;
-        let plan = side_plan(now, notification, Arc::new(integration), timeout);
+        let plan = side_plan(now, Role::Notice, notification, Arc::new(integration), timeout);
         let subject = Subject::Acknowledgement(acknowledgement.id.clone());
         notices.push(Notice { plan, subject, record });
     }

@@ -12,6 +12,7 @@ use super::running::{NOTICE_TIMEOUT, Notice, Subject, is_handoff_sent};
 use crate::{
     alert::{self, Alert, Mark},
     config::Config,
+    delivery::Role,
     engine::{
         context::Context,
         notifier::facts::{
@@ -208,7 +209,7 @@ fn notices(
             continue;
         }
         let integration = Arc::new(Integration { kind: settings.kind, ..Integration::clone(own) });
-        let plan = side_plan(now, notification.clone(), integration, NOTICE_TIMEOUT);
+        let plan = side_plan(now, Role::Handoff, notification.clone(), integration, NOTICE_TIMEOUT);
         let subject =
             Subject::Handoff { schedule: schedule.name.clone(), person: person.name.clone() };
         notices.push(Notice { plan, subject, record });

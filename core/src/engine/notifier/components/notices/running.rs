@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use crate::{
     alert::firing::POST_SPREAD,
-    delivery::{Basis, Deliveries, End, Failure, Finished, Plan, Role},
+    delivery::{Basis, Deliveries, End, Failure, Finished, Plan},
     engine::{context::Context, notifier::facts::audience::IntegrationData},
     id::DeliveryId,
     nflog::{Decision, Reason, SkipReason},
@@ -52,11 +52,7 @@ struct Running {
 impl Notices {
     pub(crate) fn open(&mut self, deliveries: &mut Deliveries, notice: Notice) {
         let Notice { plan, subject, record } = notice;
-        let role = match subject {
-            Subject::Acknowledgement(_) => Role::Notice,
-            Subject::Handoff { .. } => Role::Handoff,
-        };
-        let id = deliveries.open_as(plan.due, role, plan);
+        let id = deliveries.open(plan.due, plan);
         self.running.insert(id, Running { subject, record, data: IntegrationData::new() });
     }
 
