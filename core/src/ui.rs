@@ -59,7 +59,8 @@ pub(crate) use self::context::RefusedForm;
 pub(crate) use self::schedules::{OverrideOutcome, PATH as ON_CALL_PATH};
 pub use self::{
     alerts::Choice as AlertsChoice, context::About, form::Prefill, history::Choice as PastChoice,
-    rendered::Rendered, silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
+    rendered::Rendered, schedules::Choice as OnCallChoice, silences::Choice as SilencesChoice,
+    what_if::Choice as WhatIfChoice,
 };
 use crate::{
     access::Actor,
@@ -80,9 +81,17 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 /// A requested page.
 #[derive(Clone, Debug)]
 pub enum Page {
-    /// The alert list, with one row per problem (a set of related alerts), the page that
-    /// acknowledges some alerts, or the On-call page.
+    /// The alert list, with one row per problem (a set of related alerts).
     Alerts(AlertsChoice),
+    /// The page that acknowledges the alerts of a link, or of one row of the alert list.
+    Acknowledge {
+        /// The list that has the row.
+        list: AlertsChoice,
+        /// All query parameters.
+        query: Vec<(String, String)>,
+    },
+    /// The On-call page.
+    OnCall(OnCallChoice),
     /// The silences.
     Silences(SilencesChoice),
     /// One silence.
@@ -195,14 +204,11 @@ impl Page {
         };
         Some(match path {
             "/" => Self::Alerts(AlertsChoice::read(&last, all("filter"))),
-            acknowledge::PATH => {
-                Self::Alerts(AlertsChoice::read(&last, all("filter")).to_acknowledge(pairs))
-            }
-            schedules::PATH => {
-                let mut choice = AlertsChoice::read(&last, Vec::new());
-                choice.on_call = Some(schedules::Choice::read(&last));
-                Self::Alerts(choice)
-            }
+            acknowledge::PATH => Self::Acknowledge {
+                list: AlertsChoice::read(&last, all("filter")),
+                query: pairs.to_vec(),
+            },
+            schedules::PATH => Self::OnCall(OnCallChoice::read(&last)),
             "/silences" => Self::Silences(SilencesChoice::read(&last, all("filter"))),
             "/silences/new" => Self::Form(Prefill::read(pairs)),
             "/silences/preview" => Self::Preview(Prefill::read(pairs)),
@@ -301,8 +307,11 @@ impl Page {
             refused_form,
         };
         match self {
-            Self::Alerts(AlertsChoice { on_call: Some(choice), .. }) => schedules::page(cx, choice),
             Self::Alerts(choice) => Rendered::html(200, alerts::page(cx, choice)),
+            Self::Acknowledge { list, query } => {
+                Rendered::html(200, alerts::acknowledge_page(cx, list, query))
+            }
+            Self::OnCall(choice) => schedules::page(cx, choice),
             Self::Silences(choice) => Rendered::html(200, silences::list(cx, choice)),
             Self::Silence(id) => {
                 let status = if silences::exists(view, id) { 200 } else { 404 };

@@ -76,10 +76,6 @@ pub struct Choice {
     /// Whether all rows are expanded.
     all_open: bool,
     page: usize,
-    /// The query of the acknowledge page. It is here because `Page` cannot gain a variant.
-    acknowledge: Option<Vec<(String, String)>>,
-    /// The query of the On-call page, for the same reason.
-    pub(super) on_call: Option<super::schedules::Choice>,
 }
 
 /// The row groupings, each with its parameter value and its label.
@@ -152,14 +148,7 @@ impl Choice {
             open: last("open").filter(|open| open != "all").unwrap_or_default(),
             all_open: last("open").is_some_and(|open| open == "all"),
             page: last("page").and_then(|page| page.parse().ok()).unwrap_or(1),
-            acknowledge: None,
-            on_call: None,
         }
-    }
-
-    /// Selects the acknowledge page instead of the list.
-    pub(super) fn to_acknowledge(&self, query: &[(String, String)]) -> Self {
-        Self { acknowledge: Some(query.to_vec()), ..self.clone() }
     }
 
     /// Returns the tab to show. The default gives way to a filter for the alerts that it hides.
@@ -272,41 +261,63 @@ impl ListData<'_> {
     }
 }
 
-/// Renders the list, or the acknowledge page. With `open`, that page is for one row of the list.
-pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
-    if let Some(query) = choice.acknowledge.as_ref().filter(|_| choice.open.is_empty()) {
-        return acknowledge::of_link(cx, query);
-    }
+/// The rows that the parameters of the list select.
+struct Selection<'a> {
+    filters: Filters,
+    /// The search words that are not filters.
+    words: String,
+    receiver: Result<Option<Regex>, String>,
+    gathered: Gathered<'a>,
+}
+
+fn select<'a>(cx: Context<'a>, choice: &Choice) -> Selection<'a> {
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
     filters.identify(cx.user());
-    let mut unknown =
-        filters.unknown_names(cx.view, cx.view.alerts.iter().map(|it| &it.1.alert.labels));
-    let (receiver, receiver_error) = match &*choice.receiver {
-        "" => (None, None),
-        text => match Regex::anchored(text) {
-            Ok(regex) => (Some(regex), None),
-            Err(why) => (None, Some(why.to_string())),
-        },
+    let receiver = match &*choice.receiver {
+        "" => Ok(None),
+        text => Regex::anchored(text).map(Some).map_err(|why| why.to_string()),
     };
-    if let Some(regex) = &receiver
-        && !cx.view.config.receivers.iter().any(|it| regex.is_match(it.name.as_bytes()))
-    {
-        unknown.push(unknown_receiver(&choice.receiver));
-    }
-    let filter =
-        AlertFilter { matchers: filters.matchers.clone(), receiver, ..AlertFilter::default() };
+    let filter = AlertFilter {
+        matchers: filters.matchers.clone(),
+        receiver: receiver.clone().unwrap_or_default(),
+        ..AlertFilter::default()
+    };
     let states = choice.tab(&filters);
     let (rows, order) = (&choice.rows, choice.order);
-    let query = ListQuery { filter: &filter, filters: &filters, states, rows, order };
-    let mut gathered = gather(cx, &query);
-    if let Some(query) = &choice.acknowledge {
-        // Without one of its filters, the row could have alerts that the user has not seen.
-        if let Some((text, why)) = filters.errors.first() {
-            return acknowledge::damaged(cx, query, &format!("{text}: {why}"));
-        }
-        let row = gathered.problems.iter().find(|it| it.id(cx.view) == choice.open);
-        return acknowledge::of_row(cx, query, row.map(|it| &*it.alerts));
+    let gathered =
+        gather(cx, &ListQuery { filter: &filter, filters: &filters, states, rows, order });
+    Selection { filters, words, receiver, gathered }
+}
+
+/// Renders the acknowledge page. With `open`, it is for that row of the list, and otherwise for the
+/// alerts of a link.
+pub(super) fn acknowledge_page(
+    cx: Context<'_>,
+    list: &Choice,
+    query: &[(String, String)],
+) -> Markup {
+    if list.open.is_empty() {
+        return acknowledge::of_link(cx, query);
+    }
+    let Selection { filters, gathered, .. } = select(cx, list);
+    // Without one of its filters, the row could have alerts that the user has not seen.
+    if let Some((text, why)) = filters.errors.first() {
+        return acknowledge::damaged(cx, query, &format!("{text}: {why}"));
+    }
+    let row = gathered.problems.iter().find(|problem| problem.id(cx.view) == list.open);
+    acknowledge::of_row(cx, query, row.map(|problem| &*problem.alerts))
+}
+
+/// Renders the list.
+pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
+    let Selection { filters, words, receiver, mut gathered } = select(cx, choice);
+    let labels = cx.view.alerts.iter().map(|(_, entry)| &entry.alert.labels);
+    let mut unknown = filters.unknown_names(cx.view, labels);
+    if let Ok(Some(regex)) = &receiver
+        && !cx.view.config.receivers.iter().any(|known| regex.is_match(known.name.as_bytes()))
+    {
+        unknown.push(unknown_receiver(&choice.receiver));
     }
     let data = ListData { cx, choice, filters, words };
     let main = html! {
@@ -315,7 +326,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
         (search(&data))
         (errors(&data.filters.errors))
         (layout::filter_warnings(&unknown))
-        @if let Some(why) = receiver_error {
+        @if let Err(why) = receiver {
             p.error role="alert" {
                 code { (abbreviate(&choice.receiver)) } " is not a valid receiver regex: " (why)
             }

@@ -30,7 +30,7 @@ const OVERVIEW_SHIFTS_MAX: usize = 6;
 
 /// The query of the page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Choice {
+pub struct Choice {
     schedule: Option<String>,
     /// The start and the end of the shift to take.
     shift: Option<(Timestamp, Timestamp)>,
