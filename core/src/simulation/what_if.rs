@@ -69,6 +69,8 @@ pub struct Job {
     tail: Option<Duration>,
     recorded: Duration,
     notes: Vec<String>,
+    /// Whether the recorded configurations only log.
+    is_trial: bool,
     heartbeats: heartbeats::Changes,
 }
 
@@ -109,7 +111,8 @@ impl Job {
         }
         notes.extend(settings::notes(history, &config));
         let old = read_recorded_config(&replay_input.config, &replay_input.flags)?;
-        if recorded::only_logs(&script, &old) {
+        let is_trial = recorded::only_logs(&script, &old);
+        if is_trial {
             notes.push(TRIAL_NOTE.into());
         }
         let mut heartbeats = heartbeats::compare(&script, &config)?;
@@ -131,7 +134,7 @@ impl Job {
         let before = Replay::of(script.clone(), None)?;
         let after = Replay::checked(new_script, config.clone(), candidate.lacks_templates)?;
         let sides = [(before, old_tally), (after, new_tally)];
-        Ok(Self { script, config, sides, real, tail: None, recorded, notes, heartbeats })
+        Ok(Self { script, config, sides, real, tail: None, recorded, notes, is_trial, heartbeats })
     }
 
     /// Performs one step of the work, and returns the report if it was the last.
@@ -173,6 +176,7 @@ impl Job {
 
     fn report(&self, mut comparison: Comparison) -> Report {
         let findings = self.sides[1].0.findings();
+        comparison.is_trial = self.is_trial;
         let notes = &mut comparison.notes;
         notes.extend_from_slice(&self.notes);
         if !self.config.extensions().schedules.is_empty() {

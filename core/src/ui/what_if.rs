@@ -142,7 +142,7 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
     let tab = if known { &choice.tab } else { first };
     let id = number.to_string();
     let shown: Vec<&Changed> = it.changed.iter().filter(|changed| tab_of(changed) == tab).collect();
-    let losses = if it.is_trial() { Vec::new() } else { it.losses() };
+    let losses = if it.is_trial { Vec::new() } else { it.losses() };
     html! {
         @if losses.is_empty() { p { b { (it.headline()) } } }
         @if !losses.is_empty() || !lost.is_empty() {

@@ -14,8 +14,7 @@ use crate::{
 /// Maximum differences listed in a what-if result.
 pub const WHAT_IF_ITEMS_MAX: usize = 1000;
 
-/// The note of a comparison whose recorded configurations only log. It also marks such a
-/// comparison, because [`Comparison`] is released and cannot gain a field.
+/// The note for people about a comparison after a [trial](Comparison::is_trial).
 pub(crate) const TRIAL_NOTE: &str =
     "the recorded configuration only logs, so \"before\" counts log entries";
 
@@ -120,6 +119,8 @@ pub struct Comparison {
     pub changed: Vec<Changed>,
     /// Caveats about information that the history lacks.
     pub notes: Vec<String>,
+    /// Whether the recorded configurations only log, so that no person can lose an alert.
+    pub is_trial: bool,
 }
 
 impl Comparison {
@@ -153,14 +154,9 @@ impl Comparison {
         }
     }
 
-    /// Returns whether the recorded configurations only log, so that no person can lose an alert.
-    pub(crate) fn is_trial(&self) -> bool {
-        self.notes.iter().any(|note| note == TRIAL_NOTE)
-    }
-
     /// Returns the first sentence for people: the summary or, after a trial, what would be sent.
     pub(crate) fn headline(&self) -> String {
-        if !self.is_trial() || self.alerts == 0 {
+        if !self.is_trial || self.alerts == 0 {
             return self.summary();
         }
         let counted = |count: u64, noun: &str| match count {
