@@ -75,7 +75,7 @@ pub struct FlushInProgress {
     /// The number of unfinished deliveries.
     pub pending: u32,
     /// The errors so far, one per failed integration.
-    pub errors: Vec<String>,
+    pub errors: Vec<DeliveryError>,
     /// The number of alerts in the notification.
     pub alerts: usize,
     /// The alerts that had resolved, ascending, and when each was last posted: those that are
@@ -134,6 +134,15 @@ impl FlushInProgress {
         };
         candidates.iter().filter(is_unchanged).map(|(id, _)| *id)
     }
+}
+
+/// The failure of one delivery of a flush.
+#[derive(Clone, Debug)]
+pub struct DeliveryError {
+    /// The delivery's receiver, which may be that of an escalation step.
+    pub receiver: Arc<str>,
+    /// The error, in Alertmanager's wording.
+    pub message: String,
 }
 
 /// The result of a finished flush.

@@ -10,7 +10,6 @@ mod gossip;
 mod journal;
 mod notifications;
 mod process;
-pub(crate) mod reason;
 mod recorder;
 #[cfg(test)]
 mod tests;

@@ -45,7 +45,7 @@ use crate::{
     config::{Config, Receiver},
     delivery::{Effect, End, Finished, Role},
     event::{Event, SilenceChange},
-    group::{FlushResult, KeepResolved},
+    group::{DeliveryError, FlushResult, KeepResolved},
     id::{AlertId, FlushId, GroupId},
     label::Labels,
     metrics::Suppressed,
@@ -822,11 +822,14 @@ impl Engine {
         }
         self.report(now, &Observation::Finished(finished));
         self.retry_refused(now, finished);
-        self.end_delivery(now, plan.flight, finished.failure());
+        let error = finished
+            .failure()
+            .map(|message| DeliveryError { receiver: plan.notification.receiver.clone(), message });
+        self.end_delivery(now, plan.flight, error);
     }
 
     /// Records that one integration is done with a flush, which ends after the last one.
-    fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<String>) {
+    fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<DeliveryError>) {
         let state = self.state.lend(now);
         if error.is_none() && self.nflog.would_lose_page(&state, flush_id) {
             state.groups.keep_resolved(flush_id, KeepResolved::PageMovedHere);

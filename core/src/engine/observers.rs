@@ -38,7 +38,7 @@ use crate::{
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
     id::{CallId, ReadId, SendId, WorkId},
-    metrics::{FailureReason, Metrics, Suppressed, reason::reason_of},
+    metrics::{FailureReason, Metrics, Suppressed},
     nflog::{self, SkipReason},
     notify::{
         Integration,
@@ -440,16 +440,10 @@ impl Observers {
                 attempt.took.as_secs_f64(),
                 !attempt.failed,
             ),
-            Observation::Finished(Finished {
-                plan, end: End::Failed { cause, error, .. }, ..
-            }) => {
+            Observation::Finished(Finished { plan, end: End::Failed { cause, .. }, .. }) => {
                 let name = plan.integration.name;
                 let receiver = &plan.notification.receiver;
-                metrics.notifications.record_failed_as(
-                    name,
-                    receiver,
-                    reason_of(name, *cause, error),
-                );
+                metrics.notifications.record_failed(name, receiver, *cause);
             }
             Observation::Configured(config) => {
                 let used = || config.receivers.iter().filter(|receiver| receiver.used);

@@ -1,11 +1,11 @@
 //! The group table: membership, flush timers, and the flushes in progress.
 
-use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::{hash::Hasher as _, time::Duration};
 
 use rustc_hash::FxHasher;
 
-use super::{FlushInProgress, FlushResult, Group, KeepResolved, Phase};
+use super::{DeliveryError, FlushInProgress, FlushResult, Group, KeepResolved, Phase};
 use crate::{
     alert::Store,
     cow,
@@ -350,7 +350,7 @@ impl Groups {
         &mut self,
         now: Instant,
         id: FlushId,
-        error: Option<String>,
+        error: Option<DeliveryError>,
         alerts: &Store,
     ) -> Option<FlushResult> {
         let flush = self.in_progress.get_mut(&id)?;

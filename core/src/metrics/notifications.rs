@@ -4,7 +4,6 @@ use alloc::{collections::BTreeMap, sync::Arc};
 
 use super::{
     Counter, FailureReason, Histogram,
-    reason::SPECIFIC,
     text::{Kind, Label, Page},
 };
 use crate::notify::integration::METRIC_NAMES;
@@ -38,12 +37,7 @@ impl Suppressed {
     }
 }
 
-const REASONS: usize = FailureReason::ALL.len() + SPECIFIC.len();
-
-/// Returns the values of the label `reason`.
-fn reasons() -> impl Iterator<Item = &'static str> {
-    FailureReason::ALL.iter().map(|it| it.as_str()).chain(SPECIFIC)
-}
+const REASONS: usize = FailureReason::ALL.len();
 
 const LATENCY: [f64; 5] = [1.0, 5.0, 10.0, 15.0, 20.0];
 
@@ -116,13 +110,7 @@ impl Notifications {
 
     /// Records a notification that one integration gave up.
     pub fn record_failed(&mut self, integration: &str, receiver: &str, reason: FailureReason) {
-        self.record_failed_as(integration, receiver, reason.as_str());
-    }
-
-    /// As [`record_failed`](Self::record_failed), with any value of the label `reason`.
-    pub(crate) fn record_failed_as(&mut self, integration: &str, receiver: &str, reason: &str) {
-        let index = reasons().position(|it| it == reason).expect("every reason is listed");
-        self.with(integration, receiver, |counts| counts.failed[index].increase());
+        self.with(integration, receiver, |counts| counts.failed[reason as usize].increase());
     }
 
     /// Records one attempt and how long it took.
@@ -209,10 +197,11 @@ impl Notifications {
              reason.",
         );
         for ((integration, receiver), counts) in &*self.counts {
-            for (reason, &counter) in reasons().zip(&counts.failed) {
+            for reason in FailureReason::ALL {
+                let counter = counts.failed[reason as usize];
                 let labels = [
                     ("integration", *integration),
-                    ("reason", reason),
+                    ("reason", reason.as_str()),
                     ("receiver_name", receiver),
                 ];
                 family.count(&labels[..if self.by_receiver { 3 } else { 2 }], counter);

@@ -5,7 +5,7 @@ use alloc::{borrow::Cow, format, string::String, sync::Arc, vec::Vec};
 use super::{
     HttpConfig, Outcome, Secret, SecretSource,
     http::{Auth, TextSource},
-    outcome::{fail, retry},
+    outcome::{Cause, fail, retry},
 };
 use crate::wire::text;
 
@@ -123,9 +123,13 @@ impl Files {
                 self.contents.push(Secret::default());
                 Ok(())
             }
-            Err(why) if *is_own => Err(fail(format!("unable to read {role} {path}: {why}"))),
+            Err(why) if *is_own => {
+                let error = format!("unable to read {role} {path}: {why}");
+                Err(fail(error).with_cause(Cause::FileReadError))
+            }
             Err(why) => {
-                Err(retry(format!("Post \"<redacted>\": unable to read {role} {path}: {why}")))
+                let error = format!("Post \"<redacted>\": unable to read {role} {path}: {why}");
+                Err(retry(error).with_cause(Cause::RequestError))
             }
         }
     }

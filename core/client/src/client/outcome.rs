@@ -38,6 +38,16 @@ impl Outcome {
         }
         self
     }
+
+    /// Sets the class of the error, if there is one.
+    #[must_use]
+    pub const fn with_cause(mut self, new: Cause) -> Self {
+        match &mut self {
+            Self::Delivered => {}
+            Self::Retry { cause, .. } | Self::Fail { cause, .. } => *cause = new,
+        }
+        self
+    }
 }
 
 /// Returns a permanent failure.

@@ -16,7 +16,7 @@ use super::{
     files::Files,
     http::Auth,
     oauth2::{AuthStyle, Client, RequestContext, TokenResult},
-    outcome::{fail, retry},
+    outcome::{Cause, fail, retry},
     redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
     request,
     secret::MASK,
@@ -204,7 +204,7 @@ impl HttpSession {
         };
         match request::exchange(request, sender, &self.files, token.as_ref(), &mut self.hidden) {
             Ok(exchange) => Next::Send(exchange),
-            Err(outcome) => Next::Done(outcome),
+            Err(outcome) => Next::Done(outcome.with_cause(Cause::RequestError)),
         }
     }
 
@@ -229,7 +229,10 @@ impl HttpSession {
                 self.token_request = Some(token_request);
                 Next::Send(exchange)
             }
-            Err(why) => Next::Done(fail(format!("{}{why}", self.error_prefix()))),
+            Err(why) => {
+                let error = format!("{}{why}", self.error_prefix());
+                Next::Done(fail(error).with_cause(Cause::RequestError))
+            }
         }
     }
 
@@ -290,18 +293,18 @@ impl HttpSession {
             };
         };
         let mut message = self.hidden.hide(&error.message);
+        let mut cause = Cause::RequestError;
         if let Some(timeout) = request.timeout
             && error.kind == SendErrorKind::Timeout
         {
             let name = sender.name;
             let limit = format_go_duration(timeout);
             message += &format!(": configured {name} timeout reached ({limit})");
+            cause = Cause::ContextDeadlineExceeded;
         }
         let text = self.error_prefix() + &message;
-        match error.kind {
-            SendErrorKind::Invalid => fail(text),
-            _ if !request.retries_transport => fail(text),
-            _ => retry(text),
-        }
+        let is_final = error.kind == SendErrorKind::Invalid || !request.retries_transport;
+        let outcome = if is_final { fail(text) } else { retry(text) };
+        outcome.with_cause(cause)
     }
 }

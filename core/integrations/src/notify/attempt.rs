@@ -209,6 +209,9 @@ impl Attempt {
             }
             next => next.into(),
         };
+        if let Step::Done(Outcome::Retry { cause, .. } | Outcome::Fail { cause, .. }) = &mut step {
+            *cause = reported_cause(&job.integration.kind, *cause);
+        }
         if self.redacts_all {
             self.redact_reports(&mut step);
         }
@@ -487,6 +490,17 @@ impl Attempt {
             return Step::Done(fail(text));
         }
         self.session.send(&job.sender(), request).into()
+    }
+}
+
+/// Returns the cause under which an attempt's failure is reported. Like Alertmanager, most
+/// integrations classify only responses, and report every other failure as `other`.
+const fn reported_cause(kind: &Kind, cause: Cause) -> Cause {
+    match (cause, kind) {
+        (Cause::AuthError | Cause::ClientError | Cause::RateLimited | Cause::ServerError, _)
+        | (Cause::TemplateError, Kind::Wechat(_))
+        | (_, Kind::Pagerduty(_)) => cause,
+        _ => Cause::Other,
     }
 }
 

@@ -219,7 +219,7 @@ impl Service for PagerdutyConfig {
         let texts = self.texts(&mut render, key);
         render.finish()?;
         if texts.key.is_empty() {
-            return Err(fail(format!("{what} key cannot be empty")));
+            return Err(fail(format!("{what} key cannot be empty")).with_cause(Cause::ConfigError));
         }
         let write = if is_v1 { Texts::event_v1 } else { Texts::event_v2 };
         let mut event = write(&texts, context, &details);

@@ -33,14 +33,11 @@ use super::{
     fallback_message::{self, FieldFormat, Markup},
 };
 use crate::{
-    client::{Outcome, outcome::fail},
+    client::{Cause, Outcome, outcome::fail},
     schema::{Any, retype},
     template::{self, Env, ExecError, Kv, Set, Text, Time, Value},
     time::Timestamp,
 };
-
-/// The prefix of template errors.
-pub const TEMPLATE_ERROR: &str = "failed to template: ";
 
 /// The role of a field in a notification, which decides what happens if its template fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -344,7 +341,9 @@ impl<'a> Render<'a> {
     /// A permanent failure of the attempt, if the template of a required field failed.
     pub fn finish(&self) -> Result<(), Outcome> {
         match &self.error {
-            Some(error) => Err(fail(format!("{TEMPLATE_ERROR}{error}"))),
+            Some(error) => {
+                Err(fail(format!("failed to template: {error}")).with_cause(Cause::TemplateError))
+            }
             None => Ok(()),
         }
     }

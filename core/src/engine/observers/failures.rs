@@ -1,10 +1,11 @@
 //! The log events of failed notifications. A runtime that does not declare
-//! [`Capability::FailureDetails`] gets the released ones, on which it may match.
+//! [`Capability::FailureDetails`] gets events without the receiver and the reason.
 
 use alloc::{
     format,
     string::{String, ToString as _},
     sync::Arc,
+    vec::Vec,
 };
 
 use crate::{
@@ -19,7 +20,6 @@ use crate::{
     },
     event::Event,
     group::{FlushInProgress, Group},
-    metrics::reason::reason_of,
     nflog::Key,
 };
 
@@ -43,7 +43,7 @@ pub(super) fn retry_warning(
             err,
         });
     }
-    let reason = reason_of(attempt.integration.name, cause, &err).into();
+    let reason = cause.as_str().into();
     Some(Event::AttemptFailed { receiver, integration, group_key, attempts, err, reason })
 }
 
@@ -81,15 +81,9 @@ pub(super) fn log_receipt(
 
 /// Returns the error of a flush, under the receiver that has failed first. That may be a step's.
 pub(super) fn of_flush(cx: &ObserverContext<'_>, group: &Group, flush: &FlushInProgress) -> Event {
-    let err = flush.errors.join("\n");
-    // `FlushInProgress` is released and has no field for the receiver, so the name is parsed out of
-    // the text of `Finished::failure`.
-    let integration = err.split_once("]: notify retry ").map(|(integration, _)| integration);
-    let receiver = match integration.and_then(|name| name.rsplit_once('/')) {
-        Some((receiver, _)) => receiver.into(),
-        None => cx.config.tree.route(group.route).receiver.clone(),
-    };
-    of_group(cx, &group.key, &receiver, flush.alerts, err)
+    let first = flush.errors.first().expect("only a flush with an error has failed");
+    let messages = Vec::from_iter(flush.errors.iter().map(|error| &*error.message));
+    of_group(cx, &group.key, &first.receiver, flush.alerts, messages.join("\n"))
 }
 
 fn of_group(
@@ -113,7 +107,7 @@ fn of_integration(cx: &ObserverContext<'_>, key: &Key, cause: Cause, error: &str
         receiver: key.receiver.clone(),
         integration: integration_id_of(key).to_string().into(),
         group_key: key.group_key.clone(),
-        reason: reason_of(&key.integration, cause, error).into(),
+        reason: cause.as_str().into(),
         err: error.into(),
     })
 }
