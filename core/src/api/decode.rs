@@ -38,6 +38,8 @@ pub(super) enum Refusal {
     Malformed(String),
     /// A field violates the schema. Holds the validation code and the message.
     Invalid(u16, String),
+    /// A field is not a valid URL. The URL may hold credentials, so only the message is logged.
+    InvalidUrl { message: String, quoted_url: String },
     /// The body is well formed but semantically invalid.
     Refused(String),
 }
@@ -50,6 +52,7 @@ impl Refusal {
             | Self::Malformed(text)
             | Self::Invalid(_, text)
             | Self::Refused(text) => text,
+            Self::InvalidUrl { message, quoted_url } => format!("{message}: {quoted_url}"),
         }
     }
 }
@@ -118,6 +121,10 @@ pub(super) fn refuse(refusal: Refusal) -> Response {
         Refusal::TooMany(text) => Response::error(413, 413, &text),
         Refusal::Malformed(text) => Response::error(400, 400, &text),
         Refusal::Invalid(code, text) => Response::error(422, code, &text),
+        Refusal::InvalidUrl { ref message, .. } => Response {
+            loggable_error: Some(message.clone()),
+            ..Response::error(422, TYPE, &refusal.into_text())
+        },
         Refusal::Refused(text) => Response::message(400, &text),
     }
 }

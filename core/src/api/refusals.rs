@@ -75,12 +75,8 @@ impl RefusalLog {
 fn reason(response: &Response) -> String {
     let json: serde_json::Value = serde_json::from_slice(&response.body).unwrap_or_default();
     let body = String::from_utf8_lossy(&response.body);
-    let message = json.as_str().or_else(|| json["message"].as_str()).unwrap_or(&body);
-    // The URL that follows may hold credentials.
-    let message = match message.split_once(" of type uri: ") {
-        Some((before, _)) => &message[..before.len() + " of type uri".len()],
-        None => message,
-    };
+    let message = response.loggable_error.as_deref().or_else(|| json.as_str());
+    let message = message.or_else(|| json["message"].as_str()).unwrap_or(&body);
     // A batch has one line per refused alert, and most are equal.
     let mut lines: Vec<&str> = message.lines().collect();
     lines.sort_unstable();

@@ -19,6 +19,8 @@ pub struct Response {
     /// The `handler` label for the request metrics, or empty if the request is not counted. It
     /// comes from a fixed set, whatever path the client requests.
     pub handler: Cow<'static, str>,
+    /// The error for the log, if the one in the body quotes a value that may hold credentials.
+    pub loggable_error: Option<String>,
 }
 
 /// The response to plain HTTP on a TLS listener, sent before the connection is closed. Go's servers

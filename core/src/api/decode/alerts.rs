@@ -2,9 +2,7 @@
 
 use alloc::{borrow::Cow, boxed::Box, format, string::String};
 
-use super::{
-    ParseError, Parser, REQUIRED, Refusal, TYPE, malformed, required, stamp, text_or_keep,
-};
+use super::{ParseError, Parser, REQUIRED, Refusal, malformed, required, stamp, text_or_keep};
 use crate::{
     alert::AlertBatch,
     api::{
@@ -184,9 +182,8 @@ fn check(
 ) -> Result<(), Refusal> {
     let url = &*alert.generator_url;
     if !url.is_empty() && url != known_url && !is_request_uri(url) {
-        let url = quote(url);
-        let text = format!("{index}.generatorURL in body must be of type uri: {url}");
-        return Err(Refusal::Invalid(TYPE, text));
+        let message = format!("{index}.generatorURL in body must be of type uri");
+        return Err(Refusal::InvalidUrl { message, quoted_url: quote(url) });
     }
     if has_labels {
         return Ok(());
