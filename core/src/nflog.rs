@@ -15,10 +15,11 @@ mod pending;
 pub(crate) mod reconcile;
 pub mod wire;
 
+pub(crate) use self::pending::FollowUp;
 pub use self::{
-    dedup::{Decision, Reason, SkipReason, decide},
+    dedup::{Decision, Reason, SkipReason},
     intent::Intent,
     log::{Entry, Key, Log, Value},
+    notified::Notified,
     pending::Pending,
 };
-pub(crate) use self::{notified::Notified, pending::FollowUp};

@@ -757,3 +757,18 @@ pub(super) fn integration_data(
         _ => BTreeMap::new(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::nflog::Reason;
+
+    #[test]
+    fn a_first_notification_starts_with_empty_data() {
+        let mut old = Notified::empty(Timestamp::EPOCH, Timestamp::EPOCH);
+        old.data.insert("ts".into(), Value::Int(1));
+        assert!(integration_data(Some(&old), Reason::FirstNotification).is_empty());
+        assert_eq!(integration_data(Some(&old), Reason::NewAlertsAdded), old.data);
+        assert!(integration_data(None, Reason::Unknown).is_empty());
+    }
+}

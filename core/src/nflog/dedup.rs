@@ -1,12 +1,11 @@
 //! Deduplication: decides whether a group's state requires a notification to an integration.
 
-use alloc::{collections::BTreeMap, string::String};
 use core::{fmt, time::Duration};
 
 pub use campana_integrations::nflog::Reason;
 use serde::{Deserialize, Serialize};
 
-use super::{Entry, Notified, Value, hashes::has};
+use super::{Notified, hashes::has};
 use crate::time::Timestamp;
 
 /// Why nothing is sent.
@@ -81,25 +80,10 @@ pub enum Decision {
 ///
 /// `firing` and `resolved` are notification-log hashes, ascending; `tick` is the time the flush was
 /// due. An expired entry counts like any other: only a sweep removes it.
-pub fn decide(
-    entry: Option<&Entry>,
-    firing: &[u64],
-    resolved: &[u64],
-    send_resolved: bool,
-    tick: Timestamp,
-    repeat_interval: Duration,
-) -> Decision {
-    let last = entry.map(|it| Last {
-        timestamp: it.timestamp,
-        firing: &it.firing,
-        resolved: &it.resolved,
-    });
-    decide_after(last, firing, resolved, send_resolved, tick, repeat_interval)
-}
-
-/// Like [`decide`], but takes unconfirmed alerts into account. A resolution counts only if the
-/// receiver may consider the alert firing: alerts that only peers know are for them to resolve.
-pub(crate) fn compare(
+///
+/// Unconfirmed alerts count as open. A resolution counts only if the receiver may consider the
+/// alert firing: alerts that only peers know are for them to resolve.
+pub fn compare(
     entry: Option<&Notified>,
     firing: &[u64],
     resolved: &[u64],
@@ -107,43 +91,7 @@ pub(crate) fn compare(
     tick: Timestamp,
     repeat_interval: Duration,
 ) -> Decision {
-    // Alertmanager passes on the unconfirmed alerts, even those that it has resolved.
-    let is_open =
-        |hash: &u64| entry.is_some_and(|it| it.is_open(*hash) && !has(&it.resolved, *hash));
-    let open = resolved.iter().copied().find(is_open);
-    match entry {
-        Some(_) if firing.is_empty() && open.is_some() => {
-            Decision::Notify(Reason::AllAlertsResolved)
-        }
-        Some(_) if firing.is_empty() => Decision::Skip(SkipReason::AlreadyResolved),
-        _ => {
-            let last = entry.map(|it| Last {
-                timestamp: it.timestamp,
-                firing: &it.firing,
-                resolved: &it.resolved,
-            });
-            decide_after(last, firing, open.as_slice(), send_resolved, tick, repeat_interval)
-        }
-    }
-}
-
-/// The last notification.
-struct Last<'a> {
-    timestamp: Timestamp,
-    firing: &'a [u64],
-    resolved: &'a [u64],
-}
-
-#[inline]
-fn decide_after(
-    entry: Option<Last<'_>>,
-    firing: &[u64],
-    resolved: &[u64],
-    send_resolved: bool,
-    tick: Timestamp,
-    repeat_interval: Duration,
-) -> Decision {
-    debug_assert!(firing.is_sorted() && resolved.is_sorted(), "hash lists are ascending");
+    debug_assert!(firing.is_sorted(), "hash lists are ascending");
     let Some(entry) = entry else {
         return if firing.is_empty() {
             Decision::Skip(SkipReason::NothingFiring)
@@ -151,23 +99,26 @@ fn decide_after(
             Decision::Notify(Reason::FirstNotification)
         };
     };
-    if !is_subset(firing, entry.firing) {
+    if !is_subset(firing, &entry.firing) {
         return Decision::Notify(if entry.firing.is_empty() {
             Reason::FirstNotification
         } else {
             Reason::NewAlertsAdded
         });
     }
+    // Alertmanager passes on the unconfirmed alerts, even those that it has resolved.
+    let has_resolution =
+        resolved.iter().any(|&hash| entry.is_open(hash) && !has(&entry.resolved, hash));
     if firing.is_empty() {
         // Even without send_resolved: the log must record that nothing fires, or an alert that
         // fires again would look already notified.
-        return if entry.firing.is_empty() {
-            Decision::Skip(SkipReason::AlreadyResolved)
-        } else {
+        return if has_resolution {
             Decision::Notify(Reason::AllAlertsResolved)
+        } else {
+            Decision::Skip(SkipReason::AlreadyResolved)
         };
     }
-    if send_resolved && !is_subset(resolved, entry.resolved) {
+    if send_resolved && has_resolution {
         return Decision::Notify(Reason::SomeAlertsResolved);
     }
     let due_at = entry.timestamp + repeat_interval;
@@ -175,14 +126,6 @@ fn decide_after(
         Decision::Notify(Reason::RepeatIntervalElapsed)
     } else {
         Decision::Skip(SkipReason::RepeatNotDue { due_at })
-    }
-}
-
-/// Returns the receiver data of the integration's last notification; empty for a first one.
-pub fn kept_data(entry: Option<&Entry>, reason: Reason) -> BTreeMap<String, Value> {
-    match entry {
-        Some(entry) if reason != Reason::FirstNotification => entry.receiver_data.clone(),
-        _ => BTreeMap::new(),
     }
 }
 
@@ -206,16 +149,18 @@ mod tests {
         Timestamp::from_parts(secs, 0)
     }
 
-    fn entry(firing: &[u64], resolved: &[u64]) -> Entry {
-        Entry::new(at(0), at(9000), firing.into(), resolved.into(), BTreeMap::new())
+    fn entry(firing: &[u64], resolved: &[u64]) -> Notified {
+        Notified::new(at(0), at(9000), firing.into(), resolved.into())
     }
 
     #[test]
     fn decisions_match_the_table() {
         use Decision::{Notify, Skip};
         let not_due = Skip(SkipReason::RepeatNotDue { due_at: at(3600) });
-        let none = None::<Entry>;
-        type Row<'a> = (&'a Option<Entry>, &'a [u64], &'a [u64], bool, i64, Decision);
+        let none = None::<Notified>;
+        let unconfirmed =
+            |firing, resolved| Some(entry(firing, resolved).with_unconfirmed(at(0), &[2]));
+        type Row<'a> = (&'a Option<Notified>, &'a [u64], &'a [u64], bool, i64, Decision);
         #[rustfmt::skip]
         let rows: &[Row<'_>] = &[
             (&none, &[1], &[], true, 0, Notify(Reason::FirstNotification)),
@@ -229,20 +174,17 @@ mod tests {
             (&Some(entry(&[1, 2], &[])), &[1], &[2], false, 3600, not_due),
             (&Some(entry(&[1, 2], &[])), &[2], &[], true, 3600, not_due),
             (&Some(entry(&[1], &[])), &[1], &[], true, 3601, Notify(Reason::RepeatIntervalElapsed)),
+            // The receiver has never been notified of alert 2.
+            (&Some(entry(&[1], &[])), &[1], &[2], true, 0, not_due),
+            (&Some(entry(&[1], &[])), &[], &[2], true, 0, Skip(SkipReason::AlreadyResolved)),
+            // It may have been.
+            (&unconfirmed(&[1], &[]), &[1], &[2], true, 0, Notify(Reason::SomeAlertsResolved)),
+            (&unconfirmed(&[], &[]), &[], &[2], true, 0, Notify(Reason::AllAlertsResolved)),
         ];
         for (i, &(entry, firing, resolved, send_resolved, tick, want)) in rows.iter().enumerate() {
-            let got = decide(entry.as_ref(), firing, resolved, send_resolved, at(tick), HOUR);
+            let got = compare(entry.as_ref(), firing, resolved, send_resolved, at(tick), HOUR);
             assert_eq!(got, want, "row {i}");
         }
-    }
-
-    #[test]
-    fn a_first_notification_starts_with_empty_data() {
-        let mut old = entry(&[], &[]);
-        old.receiver_data.insert("ts".into(), Value::Int(1));
-        assert!(kept_data(Some(&old), Reason::FirstNotification).is_empty());
-        assert_eq!(kept_data(Some(&old), Reason::NewAlertsAdded), old.receiver_data);
-        assert!(kept_data(None, Reason::Unknown).is_empty());
     }
 
     fn hashes() -> impl Strategy<Value = Vec<u64>> {
@@ -261,7 +203,7 @@ mod tests {
             firing in hashes(), resolved in hashes(), send in any::<bool>(), tick in 0i64..3600,
         ) {
             let logged = entry(&firing, &resolved);
-            let decision = decide(Some(&logged), &firing, &resolved, send, at(tick), HOUR);
+            let decision = compare(Some(&logged), &firing, &resolved, send, at(tick), HOUR);
             prop_assert!(matches!(decision, Decision::Skip(_)));
         }
 
@@ -270,7 +212,7 @@ mod tests {
             known in hashes(), resolved in hashes(), mut firing in hashes(), send in any::<bool>(),
         ) {
             firing.push(99);
-            let decision = decide(Some(&entry(&known, &[])), &firing, &resolved, send, at(0), HOUR);
+            let decision = compare(Some(&entry(&known, &[])), &firing, &resolved, send, at(0), HOUR);
             let is_first = known.is_empty();
             let want = if is_first { Reason::FirstNotification } else { Reason::NewAlertsAdded };
             prop_assert_eq!(decision, Decision::Notify(want));
@@ -282,7 +224,7 @@ mod tests {
         ) {
             let with = |resolved_known: &[u64]| {
                 let logged = entry(&firing, resolved_known);
-                decide(Some(&logged), &firing, &resolved, true, at(tick), HOUR)
+                compare(Some(&logged), &firing, &resolved, true, at(tick), HOUR)
             };
             let more: BTreeSet<u64> = known.iter().chain(&resolved).copied().collect();
             let more: Vec<u64> = more.into_iter().collect();

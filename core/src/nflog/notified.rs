@@ -36,7 +36,7 @@ pub(crate) const RESOLUTIONS_MAX: usize = 64;
 
 /// A decoded [`Entry`](super::Entry).
 #[derive(Clone, Debug)]
-pub(crate) struct Notified {
+pub struct Notified {
     pub(crate) timestamp: Timestamp,
     pub(crate) expires_at: Timestamp,
     pub(crate) firing: Arc<[u64]>,
@@ -136,7 +136,8 @@ static NO_NOTES: Notes = Notes {
 };
 
 impl Notified {
-    pub(crate) const fn new(
+    /// Creates an entry without data and notes. The hashes are ascending.
+    pub const fn new(
         timestamp: Timestamp,
         expires_at: Timestamp,
         firing: Arc<[u64]>,

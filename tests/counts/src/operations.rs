@@ -156,13 +156,13 @@ fn dedup() -> Box<dyn FnMut()> {
     let mut firing: Vec<u64> = (0..100).map(hash).collect();
     firing.sort_unstable();
     let until = START + Duration::from_secs(1_000_000);
-    let entry = nflog::Entry::new(START, until, firing.clone(), Vec::new(), Default::default());
+    let entry = nflog::Notified::new(START, until, firing.clone().into(), Arc::default());
     Box::new(move || {
         let tick = START + Duration::from_secs(300);
         let repeat = Duration::from_secs(3600);
         for _ in 0..100 {
             let firing = black_box(&firing);
-            black_box(nflog::decide(Some(&entry), firing, &[], true, tick, repeat));
+            black_box(nflog::dedup::compare(Some(&entry), firing, &[], true, tick, repeat));
         }
     })
 }
