@@ -215,13 +215,9 @@ impl Deliveries {
         }
     }
 
-    /// Postpones the decision: [`Effect::Decide`] comes again at `at`. A delivery that has made an
-    /// attempt ends at its deadline if that is earlier.
-    pub fn postpone(&mut self, id: DeliveryId, at: Instant) {
-        self.wait(id, Some(at));
-    }
-
-    /// Like [`postpone`](Self::postpone); without `at`, until [`decide_now`](Self::decide_now).
+    /// Postpones the decision: [`Effect::Decide`] comes again at `at`, or without one after
+    /// [`decide_now`](Self::decide_now). A delivery that has made an attempt ends at its deadline
+    /// if that is earlier.
     pub(crate) fn wait(&mut self, id: DeliveryId, at: Option<Instant>) {
         self.leave_queue(id);
         let Some(delivery) = self.table.get(&id) else { return };
@@ -475,13 +471,8 @@ impl Deliveries {
         true
     }
 
-    /// Handles the timers that are due. Poll afterwards.
-    pub fn on_timeout(&mut self, now: Instant) {
-        self.time_out_some(now, usize::MAX);
-    }
-
-    /// Like [`on_timeout`](Self::on_timeout), for at most `count` deliveries. Returns whether more
-    /// are due.
+    /// Handles the due timers of at most `count` deliveries, and returns whether more are due. Poll
+    /// afterwards.
     pub(crate) fn time_out_some(&mut self, now: Instant, count: usize) -> bool {
         self.places.on_timeout(now);
         for _ in 0..count {
@@ -524,12 +515,7 @@ impl Deliveries {
     }
 
     /// Restarts a delivery with its reconfigured integration, or ends it if the integration was
-    /// removed. Poll afterwards.
-    pub fn change(&mut self, now: Instant, id: DeliveryId, integration: Option<Arc<Integration>>) {
-        self.restart(now, id, integration);
-    }
-
-    /// Like [`change`](Self::change); returns the new id if the delivery continues.
+    /// removed. Returns the new id if the delivery continues. Poll afterwards.
     pub(crate) fn restart(
         &mut self,
         now: Instant,
@@ -550,8 +536,8 @@ impl Deliveries {
     }
 
     /// Starts the attempts for which a slot is free, oldest first. Call it once
-    /// [`poll`](Self::poll) returned `None`, so that all waiting deliveries are queued. Returns
-    /// whether there is more to poll.
+    /// `poll_progress` returned `None`, so that all waiting deliveries are queued. Returns whether
+    /// there is more to poll.
     pub fn seat(&mut self, now: Instant, ids: &mut Ids) -> bool {
         self.unpark(now, ids);
         for id in self.places.assign(now) {
@@ -569,24 +555,14 @@ impl Deliveries {
         !self.effects.is_empty()
     }
 
-    /// Takes the next effect; call until it returns `None` after each of the methods above, then
-    /// [`seat`](Self::seat).
+    /// Takes the next effect or report; call until it returns `None` after each of the methods
+    /// above, then [`seat`](Self::seat).
     #[must_use = "effects must be carried out"]
-    pub fn poll(&mut self) -> Option<Effect> {
-        loop {
-            match self.effects.pop_front()? {
-                Progress::Effect(effect) => return Some(effect),
-                _ => {}
-            }
-        }
-    }
-
-    /// Like [`poll`](Self::poll), with the reports for the node.
     pub(crate) fn poll_progress(&mut self) -> Option<Progress> {
         self.effects.pop_front()
     }
 
-    /// Returns when [`on_timeout`](Self::on_timeout) must be called next.
+    /// Returns when `time_out_some` must be called next.
     pub fn deadline(&self) -> Option<Deadline> {
         let at = earliest(self.timers.next_at(), self.places.next_at())?;
         Some(Deadline { at, reason: Reason::Delivery })

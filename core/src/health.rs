@@ -413,12 +413,6 @@ impl HealthTracker {
         old.map(|(key, _)| key.clone()).collect()
     }
 
-    /// Returns since when the oldest group has been pending at all of a receiver's integrations.
-    pub fn oldest_pending(&self, receiver: &str) -> Option<Timestamp> {
-        let ages = self.all_undelivered(receiver).map(|(_, begun)| begun);
-        ages.min().map(|begun| Timestamp::from_parts(begun, 0))
-    }
-
     /// Returns the groups that are pending at all integrations of a receiver, and since when.
     fn all_undelivered(&self, receiver: &str) -> impl Iterator<Item = (&Arc<str>, i64)> {
         let slots = self.table.keys().filter(|slot| *slot.receiver == *receiver);
@@ -543,7 +537,8 @@ mod tests {
             all.wanted(&slot(index), &b, at(9));
             all.wanted(&slot(index), &a, at(20));
         }
-        assert_eq!(all.oldest_pending("team"), Some(at(5)));
+        assert!(all.pending("team", at(4)).is_empty());
+        assert_eq!(all.pending("team", at(5)), core::slice::from_ref(&a));
         assert!(!all.is_failing("team"));
         assert_eq!(all.pending("team", at(8)).len(), 1);
         assert_eq!(all.pending("team", at(9)), [a.clone(), b.clone()]);

@@ -81,13 +81,14 @@ impl Bench {
     }
 
     fn carry_out(&mut self) {
-        while let Some(effect) = self.all.poll() {
-            self.trace += &format!("{} {effect:?}\n", self.now.as_nanos());
+        while let Some(progress) = self.all.poll_progress() {
+            self.trace += &format!("{} {progress:?}\n", self.now.as_nanos());
+            let Progress::Effect(effect) = progress else { continue };
             match effect {
                 Effect::Attempted(attempted) => self.attempts.push(attempted),
                 Effect::Cancel(send) => self.canceled.push(send),
                 Effect::Decide(id) if self.postponed_to.is_some() => {
-                    self.all.postpone(id, self.postponed_to.expect("just seen"));
+                    self.all.wait(id, self.postponed_to);
                 }
                 Effect::Decide(id) => {
                     self.all.decided(self.now, id, BASIS, self.decision, BTreeMap::new());
@@ -121,7 +122,7 @@ impl Bench {
         while let Some(deadline) = self.all.deadline().filter(|deadline| deadline.at <= to) {
             assert_eq!(deadline.reason, Reason::Delivery);
             self.now = self.now.max(deadline.at);
-            self.all.on_timeout(self.now);
+            self.all.time_out_some(self.now, usize::MAX);
             self.drain();
             let later = self.all.deadline().is_none_or(|deadline| deadline.at > self.now);
             assert!(later, "no timer is left due");
@@ -382,7 +383,7 @@ fn a_late_first_attempt_has_the_whole_flush_time() {
     bench.open(Plan { due: ms(2000), ..plan() });
     // The process was stopped for longer than the delivery had.
     bench.now = ms(400_000);
-    bench.all.on_timeout(bench.now);
+    bench.all.time_out_some(bench.now, usize::MAX);
     bench.drain();
     assert_eq!((bench.ends.len(), bench.sends[0].1), (0, ms(699_000)));
 }

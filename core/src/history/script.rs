@@ -1,7 +1,7 @@
 //! Turns recorded history into the steps of a replay.
 //!
-//! A script has everything that a [`ReplayInput`] has, plus the data that this released type cannot
-//! hold: the state at each start, pauses, and the responses to individual groups.
+//! A script has everything that a [`ReplayInput`] has, plus the data that only a replay
+//! needs: the state at each start, pauses, and the responses to individual groups.
 
 mod responses;
 
@@ -202,31 +202,6 @@ impl Script {
             }
         }
         ReplayInput { steps, ..self.replay_input }
-    }
-}
-
-impl From<ReplayInput> for Script {
-    fn from(mut replay_input: ReplayInput) -> Self {
-        let first = Restart {
-            wall: replay_input.begins,
-            is_start: replay_input.warms_up,
-            config: replay_input.config.clone(),
-            flags: replay_input.flags.clone(),
-            saved: replay_input.saved.clone(),
-            is_complete: false,
-            awaits_cluster: false,
-            running: None,
-        };
-        let scripted = |TimedStep { at, late, step }| {
-            let action = match step {
-                Step::Config(text) => Action::Config(Chain::new(text.as_bytes())),
-                step => Action::Step(step),
-            };
-            Scripted { at, late, action }
-        };
-        let steps = core::mem::take(&mut replay_input.steps).into_iter().map(scripted).collect();
-        let failures = replay_input.outages.iter().map(Failure::from).collect();
-        Self { replay_input, purpose: Purpose::Compare, first, steps, failures }
     }
 }
 

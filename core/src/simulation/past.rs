@@ -426,7 +426,6 @@ mod tests {
         alert::AlertBatch,
         client::HttpResponse,
         engine::Output,
-        history::replay_input,
         id::CallId,
         label::Labels,
         request::Request,
@@ -529,9 +528,10 @@ receivers: [{{name: a, webhook_configs: [{{url: 'http://h/'}}, {{url: 'http://h/
             post(&mut run, &labels, ends);
         }
         let (history, until) = end(run);
-        let replay_input = replay_input(&history, START, until).expect("it began");
+        let script = Script::new(&history, (START, until), Purpose::Compare).expect("it began");
+        let replay_input = script.replay_input.clone();
         assert!(!replay_input.deliveries.is_empty());
-        let replayed = Replay::of(Arc::new(replay_input.clone().into()), None)
+        let replayed = Replay::of(Arc::new(script), None)
             .and_then(|replay| replay.finish(|_| {}))
             .expect("it is valid");
         let verdict = verify(

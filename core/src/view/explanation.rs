@@ -202,10 +202,6 @@ impl View {
 }
 
 /// Describes the last notified state of an alert, given its hash in the notification log.
-pub fn last_notified_state(entry: Option<&nflog::Entry>, hash: u64) -> &'static str {
-    describe_notified(entry.cloned().map(nflog::Notified::decode).as_ref(), hash)
-}
-
 pub(super) fn describe_notified(entry: Option<&nflog::Notified>, hash: u64) -> &'static str {
     match entry {
         None => "nothing yet",

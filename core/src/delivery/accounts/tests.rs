@@ -10,7 +10,7 @@ use crate::{
     },
     delivery::{
         Basis, Deliveries, Hashes, Plan, Role,
-        effect::{Effect, End, Ids},
+        effect::{Effect, End, Ids, Progress},
     },
     id::{FlushId, SendId},
     nflog::{self, Decision, Reason},
@@ -84,8 +84,8 @@ impl Bench {
 
     fn drain(&mut self) {
         loop {
-            match self.all.poll() {
-                Some(Effect::Decide(id)) => {
+            match self.all.poll_progress() {
+                Some(Progress::Effect(Effect::Decide(id))) => {
                     let wall = Timestamp::EPOCH + self.now.since(Instant::from_nanos(0));
                     let decision = Decision::Notify(Reason::FirstNotification);
                     self.all.decided(
@@ -96,15 +96,19 @@ impl Bench {
                         BTreeMap::new(),
                     );
                 }
-                Some(Effect::Work(id, work)) => {
+                Some(Progress::Effect(Effect::Work(id, work))) => {
                     self.all.on_worked(self.now, &mut self.ids, id, work.run());
                 }
-                Some(Effect::Mail(id, ..)) => self.requests.push((id, "mail".into())),
-                Some(Effect::Send(id, exchange, _)) => {
+                Some(Progress::Effect(Effect::Mail(id, ..))) => {
+                    self.requests.push((id, "mail".into()))
+                }
+                Some(Progress::Effect(Effect::Send(id, exchange, _))) => {
                     self.requests.push((id, String::from_utf8_lossy(&exchange.body).into()));
                 }
-                Some(Effect::Cancel(id)) => self.requests.retain(|(known, _)| *known != id),
-                Some(Effect::Finished(it)) => {
+                Some(Progress::Effect(Effect::Cancel(id))) => {
+                    self.requests.retain(|(known, _)| *known != id)
+                }
+                Some(Progress::Effect(Effect::Finished(it))) => {
                     self.delivered += usize::from(matches!(it.end, End::Delivered(_)));
                 }
                 Some(_) => {}
@@ -118,7 +122,7 @@ impl Bench {
         let end = self.now + time;
         while let Some(deadline) = self.all.deadline().filter(|it| it.at <= end) {
             self.now = self.now.max(deadline.at);
-            self.all.on_timeout(self.now);
+            self.all.time_out_some(self.now, usize::MAX);
             self.drain();
         }
         self.now = end;

@@ -5,7 +5,10 @@ mod deltas;
 use super::*;
 use crate::{
     engine::history::HISTORY_FILE_BYTES,
-    history::{EventKind, HistoryFilter, RecordedHistory, file_name},
+    history::{
+        EventKind, HistoryFilter, RecordedHistory, file_name,
+        script::{Purpose, Script},
+    },
     persist::HistoryFile,
 };
 
@@ -173,10 +176,10 @@ fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
     let history = history(&rig);
     assert_eq!(history.alerts[0].0.get("alertname"), Some(odd));
     let ends = rig.now.wall;
-    let replay_input = crate::history::replay_input(&history, Timestamp::ZERO, ends)
+    let script = Script::new(&history, (Timestamp::ZERO, ends), Purpose::Compare)
         .expect("the history has a start");
 
-    let again = crate::simulation::past::Replay::of(Arc::new(replay_input.into()), None)
+    let again = crate::simulation::past::Replay::of(Arc::new(script), None)
         .and_then(|replay| replay.finish(|_| {}))
         .expect("valid");
     let notified = |history: &RecordedHistory| {
