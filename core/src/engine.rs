@@ -26,6 +26,7 @@ mod parts;
 mod phase;
 mod pipeline;
 pub(crate) mod recorder;
+mod regrouping;
 mod reloader;
 pub(crate) mod replication;
 mod resume;
@@ -86,7 +87,7 @@ use crate::{
 
 pub(crate) use self::{
     boot::load_config_with,
-    resume::{mark as group_mark, state as group_state},
+    state::group_timer::{mark as group_mark, state as group_state},
 };
 pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
@@ -915,7 +916,7 @@ impl Engine {
     /// flushes the group again.
     fn note_flushed(&mut self, now: Now, id: GroupId) {
         if let Some(group) = self.state.groups().get(id) {
-            let timer = resume::state(now, group, &self.state.config().tree);
+            let timer = group_state(now, group, &self.state.config().tree);
             self.storage.note_routine_timer(now.instant, timer);
         }
     }

@@ -259,11 +259,18 @@ impl Engine {
         // Alertmanager keeps a resolved alert in its groups for as long as it is posted, and
         // notifies again after every entry that lacks it.
         let is_mixed = || self.replication.cluster().is_some_and(Cluster::is_mixed);
-        if self.state.is_incomplete(id)
-            && (is_mixed() || self.state.must_rejoin(now, id, &self.nflog))
-        {
+        if self.state.is_incomplete(id) && (is_mixed() || self.must_rejoin(now, id)) {
             self.rejoin(now, id);
         }
+    }
+
+    /// Returns whether a posted alert must return to the groups that it left: it fires again, or a
+    /// receiver was not notified of its resolution.
+    fn must_rejoin(&self, now: Now, id: AlertId) -> bool {
+        let entry = self.state.alerts().get(id).expect("it was just posted");
+        entry.is_unheard
+            || !entry.alert.is_resolved(now.wall)
+            || self.nflog.is_open_anywhere(self.state.config(), entry)
     }
 
     pub(super) fn rejoin(&mut self, now: Now, id: AlertId) {

@@ -28,6 +28,7 @@ use super::{
     on_call::OnCall,
     parts::Parts,
     phase::Scope,
+    regrouping,
     reloader::{Loading, PostponedAlerts, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
@@ -197,7 +198,8 @@ impl Engine {
         }
         // Alerts that are unknown here may be known to peers.
         let checks_absent = has_alerts && self.settings.cluster.peers.is_empty();
-        self.state.adopt_entries(now, &ended, &mut self.nflog, checks_absent, &mut self.effects);
+        let Self { state, nflog, effects, .. } = self;
+        regrouping::adopt_entries(now, state, nflog, &ended, checks_absent, effects);
         if last_outline != outline {
             let state = self.state.lend(now);
             let log = &mut self.nflog;
@@ -237,7 +239,7 @@ impl Engine {
         log_known_until: Timestamp,
     ) -> bool {
         self.notifier.resume(log_known_until);
-        self.state.resume(now, stopped_at, &self.nflog);
+        self.state.resume(now, stopped_at, self.nflog.entries());
         let has_changed = self.state.extend_restored();
         if has_changed {
             self.save_extension(now);
@@ -320,13 +322,14 @@ impl Engine {
         } else {
             let old_groups = self.state.group_states(now, &old);
             let old_routes = super::notification_log::OldRoutes::new(&old, self.state.alerts());
-            self.state.regroup(now, &old, &mut self.nflog);
+            regrouping::regroup(now, &mut self.state, &mut self.nflog, &old);
             Some((old_groups, old_routes))
         };
         self.configure_components(now, &old);
         if let Some((old_groups, old_routes)) = old_grouping {
             let has_peers = self.replication.has_peers();
-            self.state.inherit(now, &old_routes, &mut self.nflog, has_peers, &mut self.effects);
+            let Self { state, nflog, effects, .. } = self;
+            regrouping::inherit(now, state, nflog, &old_routes, has_peers, effects);
             let state = self.state.lend(now);
             let log = &mut self.nflog;
             ReturnedEntries::find(&state, log, &old.outline).distrust(&state, log, usize::MAX);
@@ -704,7 +707,7 @@ impl Engine {
         // Discard the due wake-ups, which would extend these alerts once more.
         self.state.wake_up(now.wall);
         if self.now.wall < now.wall {
-            self.state.resume(now, self.now.wall, &self.nflog);
+            self.state.resume(now, self.now.wall, self.nflog.entries());
         }
         self.state.extend_alerts(now, alerts);
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod downtime;
 mod expiries;
+pub(super) mod group_timer;
 mod grouping;
 pub(super) mod lapses;
 mod old_ends;
@@ -17,6 +18,7 @@ use core::ops::Range;
 
 pub(super) use self::{
     downtime::{Downtime, NewStart, WakeUp},
+    grouping::{GroupChanges, MovedGroup},
     restored::{Hold, RestoredAlerts},
 };
 use self::{lapses::Lapses, old_ends::OldEnds, single_posts::SinglePosts};

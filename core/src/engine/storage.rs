@@ -23,7 +23,8 @@ use super::{
     Output, Work,
     effects::Effects,
     notification_log::{self, NotificationLog},
-    resume::{self, Checkpoint, GroupTimer},
+    resume::Checkpoint,
+    state::group_timer::{self, GroupTimer},
 };
 use crate::{
     alert::{Change, Store, firing::Update},
@@ -230,7 +231,7 @@ impl Storage {
 
     /// Journals when a group flushes next.
     pub(super) fn note_group(&mut self, now: Now, group: &Group, tree: &Tree) {
-        self.note_timer(now.instant, resume::state(now, group, tree));
+        self.note_timer(now.instant, group_timer::state(now, group, tree));
     }
 
     pub(super) fn note_timer(&mut self, now: Instant, timer: GroupTimer) {

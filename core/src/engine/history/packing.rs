@@ -17,7 +17,7 @@ use crate::{
     alert::{self, Alert, Mark, Restored},
     config::Config,
     cow::Snapshot,
-    engine::{notification_log::NotificationLog, resume},
+    engine::{notification_log::NotificationLog, state::group_timer},
     group::Group,
     history::{
         Change, Lifecycle, NotificationFields, Writer,
@@ -305,7 +305,7 @@ impl InitialState {
                 }
             }
             for (_, group) in groups.iter() {
-                let timer = resume::state(self.now, group, &self.config.tree);
+                let timer = group_timer::state(self.now, group, &self.config.tree);
                 writer.group(now, timer.mark, &timer.state);
             }
         }
@@ -373,7 +373,7 @@ impl InitialState {
             Some(wall(at))
         };
         let timers = groups.iter().map(|(id, group)| Timer {
-            mark: resume::mark(self.config.tree.route(group.route), &group.labels),
+            mark: group_timer::mark(self.config.tree.route(group.route), &group.labels),
             next_flush: wall(group.next_flush),
             extra_flush: extra_flush(id),
             flushes: group.flushes,

@@ -20,6 +20,7 @@ use crate::{
         Input, Output, Work,
         effects::Effects,
         notification_log::{Change, NotificationLog, OldRoutes, ReturnedEntries},
+        regrouping,
         scheduler::BatchSize,
         state::State,
     },
@@ -132,8 +133,8 @@ impl Regroup {
         } else {
             let before = state.group_states(now, &old);
             let routes = OldRoutes::new(&old, state.alerts());
-            let ended = state.regroup(now, &old, &mut log);
-            state.inherit(now, &routes, &mut log, has_peers, &mut fx);
+            let ended = regrouping::regroup(now, &mut state, &mut log, &old);
+            regrouping::inherit(now, &mut state, &mut log, &routes, has_peers, &mut fx);
             let mut changed = state.groups_not_in(now, &before);
             changed.extend(&ended);
             changed.sort_unstable();

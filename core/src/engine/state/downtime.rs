@@ -17,6 +17,7 @@ use core::{
 
 use super::{
     expiries::{Expiries, second_after},
+    group_timer::GroupTimer,
     runs::Runs,
 };
 use crate::{
@@ -25,7 +26,6 @@ use crate::{
         firing::{self, End, LastPost, RESENT_VALIDITY_MAX, Update},
     },
     cow::Snapshot,
-    engine::resume::GroupTimer,
     hash::Fingerprint,
     id::AlertId,
     persist::{GroupMark, GroupState, LastRun, RunLength},

@@ -6,10 +6,7 @@ use super::State;
 use crate::{
     alert::{RouteLists, Watch, firing},
     config::Config,
-    engine::{
-        effects::Effects,
-        notification_log::{EntryGroups, NotificationLog, OldRoutes, is_outside},
-    },
+    engine::effects::Effects,
     event::Event,
     group::{Change, Group, Groups, Next, Placed, Routed},
     id::{AlertId, GroupId, RouteId},
@@ -17,6 +14,20 @@ use crate::{
     route::Tree,
     time::{Now, Timestamp},
 };
+
+/// The groups that a regrouping has removed or given another key.
+pub(in crate::engine) struct GroupChanges {
+    /// The removed groups, ascending.
+    pub(in crate::engine) ended: Vec<GroupId>,
+    pub(in crate::engine) moved: Vec<MovedGroup>,
+}
+
+/// A group that moves to another route, with its old and its new group key.
+pub(in crate::engine) struct MovedGroup {
+    pub(in crate::engine) receiver: Arc<str>,
+    pub(in crate::engine) from: Arc<str>,
+    pub(in crate::engine) to: Arc<str>,
+}
 
 impl State {
     /// Adds a new alert to the inhibition index and computes its routes.
@@ -105,20 +116,6 @@ impl State {
         self.alerts.get(id).is_some_and(|entry| entry.is_missing_from_a_group())
     }
 
-    /// Returns whether a posted alert must return to the groups that it left: it fires again, or a
-    /// receiver was not notified of its resolution.
-    pub(in crate::engine) fn must_rejoin(
-        &self,
-        now: Now,
-        id: AlertId,
-        log: &NotificationLog,
-    ) -> bool {
-        let entry = self.alerts.get(id).expect("it was just posted");
-        entry.is_unheard
-            || !entry.alert.is_resolved(now.wall)
-            || log.is_open_anywhere(&self.config, entry)
-    }
-
     /// Records that an alert rejoins its groups, which will send its resolution.
     pub(in crate::engine) fn begin_rejoin(&mut self, id: AlertId) {
         self.alerts.get_mut(id).expect("it was just posted").is_unheard = false;
@@ -163,13 +160,8 @@ impl State {
         }
     }
 
-    /// Regroups all alerts by the current routes. Returns the removed groups, ascending.
-    pub(in crate::engine) fn regroup(
-        &mut self,
-        now: Now,
-        old: &Config,
-        log: &mut NotificationLog,
-    ) -> Vec<GroupId> {
+    /// Regroups all alerts by the current routes.
+    pub(in crate::engine) fn regroup(&mut self, now: Now, old: &Config) -> GroupChanges {
         let mut ids = Vec::with_capacity(self.alerts.len());
         ids.extend(self.alerts.iter().map(|(id, _)| id));
         self.route_lists = Default::default();
@@ -191,22 +183,13 @@ impl State {
         let mut ended = change.dropped.clone();
         ended.sort_unstable();
         self.groups.reroute(now, &self.config.tree, change);
-        for MovedGroup { receiver, from, to } in moved {
-            log.copy(now.wall, &self.config, &receiver, &from, &to);
-            // A later reload may bring back a step that this one removes.
-            if old.extensions().steps.named(&receiver)
-                != self.config.extensions().steps.named(&receiver)
-            {
-                log.copy(now.wall, old, &receiver, &from, &to);
-            }
-        }
         for id in ids {
             let entry = self.alerts.get_mut(id).expect("listed above");
             if entry.groups > 0 {
                 entry.groups = entry.routes.len() as u32;
             }
         }
-        ended
+        GroupChanges { ended, moved }
     }
 
     /// Recomputes an alert's routes and group count after a configuration change.
@@ -240,61 +223,6 @@ impl State {
         });
         self.groups.compare(&self.config.tree, &config.tree, routed)
     }
-
-    /// Lets the new groups continue from the notifications under the `old` configuration. With
-    /// peers, alerts that are unknown here are left to them.
-    pub(in crate::engine) fn inherit(
-        &mut self,
-        now: Now,
-        old: &OldRoutes<'_>,
-        log: &mut NotificationLog,
-        has_peers: bool,
-        fx: &mut Effects,
-    ) {
-        log.carry_over_groups(&self.lend(now), old);
-        let ended = self.alerts.iter().filter(|(_, entry)| is_outside(now.wall, entry));
-        let ended: Vec<AlertId> = ended.map(|(id, _)| id).collect();
-        self.adopt_entries(now, &ended, log, !has_peers, fx);
-        // An entry from two configurations ago has brought an alert back, and may be out of date.
-        if ended.iter().filter_map(|id| self.alerts.get(*id)).any(|entry| entry.groups > 0) {
-            log.carry_over_groups(&self.lend(now), old);
-        }
-    }
-
-    /// Lets groups adopt the log entries of earlier configurations, and brings those of the `ended`
-    /// alerts back whose resolution is still to be sent.
-    pub(in crate::engine) fn adopt_entries(
-        &mut self,
-        now: Now,
-        ended: &[AlertId],
-        log: &mut NotificationLog,
-        checks_absent: bool,
-        fx: &mut Effects,
-    ) {
-        let mut groups = EntryGroups::of(&self.lend(now), log);
-        log.adopt_moved(&self.lend(now), ended, &groups);
-        for &id in ended {
-            if self.alerts.get(id).is_some_and(|entry| log.is_open_anywhere(&self.config, entry)) {
-                self.place(now, id, fx, |_, _| {});
-            }
-        }
-        groups.update(&self.lend(now), log);
-        let unconfirmed = log.adopt_regrouped(&self.lend(now), &groups);
-        groups.update(&self.lend(now), log);
-        for id in unconfirmed {
-            self.place(now, id, fx, |_, _| {});
-        }
-        if checks_absent {
-            log.mark_absent_unconfirmed(&self.lend(now), &groups);
-        }
-    }
-}
-
-/// A group that moves to another route, with its old and its new group key.
-struct MovedGroup {
-    receiver: Arc<str>,
-    from: Arc<str>,
-    to: Arc<str>,
 }
 
 fn moved(groups: &Groups, tree: &Tree, next: &Next) -> Option<MovedGroup> {

@@ -5,10 +5,9 @@ use alloc::{
     vec::Vec,
 };
 
-use super::State;
+use super::{State, group_timer};
 use crate::{
     alert::{Alert, AtStop, Mark, Restored},
-    engine::resume,
     history::detail::{AlertState, Timer},
     id::{AlertId, GroupId},
     map::Map,
@@ -56,7 +55,8 @@ impl State {
             };
             let alert = &entry.alert;
             for route in entry.routes.iter().map(|route| config.tree.route(*route)) {
-                let timer = timers.get(&resume::mark(route, &route.group_labels(&alert.labels)));
+                let timer =
+                    timers.get(&group_timer::mark(route, &route.group_labels(&alert.labels)));
                 if !alert.is_resolved(now.wall)
                     || timer.is_some_and(|timer| timer.resolved.contains(&entry.nflog_hash))
                 {
@@ -70,7 +70,9 @@ impl State {
         for (id, group) in self.groups.snapshot().iter() {
             let id = GroupId(id);
             let route = config.tree.route(group.route);
-            let Some(timer) = timers.get(&resume::mark(route, &group.labels)) else { continue };
+            let Some(timer) = timers.get(&group_timer::mark(route, &group.labels)) else {
+                continue;
+            };
             let phase = timer.other_phase.map(|first| first.map(instant));
             self.groups.resume(id, instant(timer.next_flush).max(now.instant), timer.flushes);
             self.groups.set_other_phase(id, phase);

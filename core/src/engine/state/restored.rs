@@ -6,14 +6,16 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Downtime, NewStart, State, StateRef, WakeUp, downtime::Lapsing};
+use super::{
+    Downtime, NewStart, State, StateRef, WakeUp, downtime::Lapsing, group_timer::GroupTimer,
+};
 use crate::{
     alert::{Alert, AtStop, Entry, Mark, firing},
     config::Config,
     digest_key::is_digest,
-    engine::{notification_log::NotificationLog, resume::GroupTimer},
     id::AlertId,
     map::Map,
+    nflog::Log,
     persist::{GroupMark, GroupState, LastRun, RunLength},
     route::Route,
     time::{Instant, Now, Timestamp},
@@ -135,12 +137,7 @@ impl State {
 
     /// Records that the process runs again, and which alerts were muted or delivered when it
     /// stopped.
-    pub(in crate::engine) fn resume(
-        &mut self,
-        now: Now,
-        stopped_at: Timestamp,
-        log: &NotificationLog,
-    ) {
+    pub(in crate::engine) fn resume(&mut self, now: Now, stopped_at: Timestamp, log: &Log) {
         self.downtime.resume(now, stopped_at);
         for (id, at_stop) in self.states_at_stop(now.wall, stopped_at, log) {
             let entry = self.alerts.get_mut(id).expect("just listed");
@@ -162,7 +159,7 @@ impl State {
         &mut self,
         now: Timestamp,
         stopped_at: Timestamp,
-        log: &NotificationLog,
+        log: &Log,
     ) -> Vec<(AlertId, AtStop)> {
         let config = &self.config;
         let alerts = &self.alerts;
@@ -292,7 +289,7 @@ struct Delivered {
 
 /// Returns in how many groups each alert was delivered as firing to the receiver of a route, and
 /// when last. The routes may have changed since, so their keys cannot be compared.
-fn deliveries(config: &Config, log: &NotificationLog) -> Map<u64, Delivered> {
+fn deliveries(config: &Config, log: &Log) -> Map<u64, Delivered> {
     let steps = config.extensions().escalations.iter().flat_map(|escalation| &escalation.steps);
     let mut step_only_receivers: BTreeSet<&str> = steps.map(|step| &*step.receiver).collect();
     for route in config.tree.iter() {
@@ -300,8 +297,8 @@ fn deliveries(config: &Config, log: &NotificationLog) -> Map<u64, Delivered> {
     }
     let mut found = Map::new();
     let mut previous = None;
-    found.reserve(log.entries().len());
-    for (key, entry) in log.entries().all() {
+    found.reserve(log.len());
+    for (key, entry) in log.all() {
         // One integration stands for its receiver: what the others lack is pending.
         let group = (&key.group_key, &key.receiver);
         let is_further_integration = previous.replace(group) == Some(group);

@@ -7,8 +7,8 @@
 use alloc::vec::Vec;
 use core::{cmp::Reverse, time::Duration};
 
+use super::group_timer::GroupTimer;
 use crate::{
-    engine::resume::GroupTimer,
     persist::{GroupMark, GroupState, RunLength},
     time::{Instant, Now, Timestamp},
 };

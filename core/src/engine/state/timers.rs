@@ -2,10 +2,12 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::State;
+use super::{
+    State,
+    group_timer::{self, GroupTimer},
+};
 use crate::{
     config::Config,
-    engine::resume::{self, GroupTimer},
     group::Group,
     id::GroupId,
     map::Map,
@@ -42,7 +44,9 @@ impl State {
     /// Returns the persistent state of every group under a configuration, ascending.
     pub(in crate::engine) fn group_states(&self, now: Now, config: &Config) -> Vec<GroupTimer> {
         let mut states = Vec::with_capacity(self.groups.len());
-        states.extend(self.groups.iter().map(|(_, group)| resume::state(now, group, &config.tree)));
+        states.extend(
+            self.groups.iter().map(|(_, group)| group_timer::state(now, group, &config.tree)),
+        );
         states.sort_unstable();
         states
     }
@@ -50,7 +54,7 @@ impl State {
     /// Returns the groups whose persistent state is not in `known`, which must be ascending.
     pub(in crate::engine) fn groups_not_in(&self, now: Now, known: &[GroupTimer]) -> Vec<GroupId> {
         let is_known = |group: &Group| {
-            known.binary_search(&resume::state(now, group, &self.config.tree)).is_ok()
+            known.binary_search(&group_timer::state(now, group, &self.config.tree)).is_ok()
         };
         self.groups.iter().filter(|(_, group)| !is_known(group)).map(|(id, _)| id).collect()
     }
@@ -72,7 +76,8 @@ impl State {
             states.insert(mark, state);
         }
         // Each lookup is a cache miss. In a short loop of its own, the CPU overlaps several.
-        let mark = |group: &Group| resume::mark(self.config.tree.route(group.route), &group.labels);
+        let mark =
+            |group: &Group| group_timer::mark(self.config.tree.route(group.route), &group.labels);
         let marks: Vec<_> = self.groups.iter().map(|(id, group)| (id, mark(group))).collect();
         let found: Vec<_> = marks.iter().map(|(_, mark)| states.get(mark).copied()).collect();
         let mut resumed = Vec::with_capacity(marks.len());
@@ -88,7 +93,7 @@ impl State {
             } else {
                 self.groups.restore(now.instant, id, group.next_flush, 0);
             }
-            let state = resume::timer(now, self.groups.get(id).expect("just listed"));
+            let state = group_timer::timer(now, self.groups.get(id).expect("just listed"));
             resumed.push(GroupTimer { mark, state });
         }
         resumed

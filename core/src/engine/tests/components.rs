@@ -113,7 +113,7 @@ fn state_groups_alerts_and_regroups_them_for_other_routes() {
     assert_eq!(state.pop_due(at(1).instant), None, "group_wait has not elapsed");
 
     let old = state.replace_config(config(&CONFIG.replace("[alertname]", "[job]")));
-    assert_eq!(state.regroup(at(1), &old, &mut log()).len(), 3);
+    assert_eq!(state.regroup(at(1), &old).ended.len(), 3);
     let mut sizes: Vec<usize> = state.groups().iter().map(|(_, it)| it.members.len()).collect();
     sizes.sort_unstable();
     assert_eq!(sizes, [1, 3]);
@@ -148,7 +148,7 @@ fn downtime_gives_a_firing_alert_its_validity_period_again() {
     let ends = [10, 310].map(|stopped_at| {
         let mut state = state();
         let (id, _) = post(&mut state, "A", "x");
-        state.resume(at(400), at(stopped_at).wall, &log());
+        state.resume(at(400), at(stopped_at).wall, &Log::default());
         (state.extend_restored(), state.alerts().get(id).expect("stored").alert.ends_at.at)
     });
     assert_eq!(ends, [(true, at(700).wall), (false, at(300).wall)]);
