@@ -729,8 +729,8 @@ impl Engine {
                 }
                 TimerStage::Admission => {
                     let Parts { mut cx, notifier, ids, .. } = self.parts(now);
-                    if notifier.is_following_due(now.instant) {
-                        notifier.follow(&mut cx, ids);
+                    if notifier.is_background_work_due(now.instant) {
+                        notifier.run_background_work(&mut cx, ids);
                     }
                     notifier.flush_digests(&mut cx);
                     notifier.admit(count);

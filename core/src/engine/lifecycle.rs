@@ -112,7 +112,7 @@ impl Engine {
         engine.note_run_length(now);
         engine.on_call.start(&engine.state.lend(now), &mut engine.records);
         let Parts { cx, notifier, .. } = engine.parts(now);
-        notifier.resume_following(&cx);
+        notifier.resume_background_work(&cx);
         engine.drain(now, Scope::Changes);
         if engine.replication.is_enabled() {
             // No notification is sent until the cluster has settled.
@@ -177,7 +177,7 @@ impl Engine {
         let last_outline = last_config.outline.clone();
         self.nflog.set_known_config(last_config, needs_journaling);
         let mover = if self.replication.has_peers() { Mover::ThisMember } else { Mover::Alone };
-        let redirected = self.nflog.follow_integrations(now.wall, &outline, mover);
+        let redirected = self.nflog.move_with_integrations(now.wall, &outline, mover);
         self.nflog.name_destinations(now.wall, usize::MAX);
         let logged_at =
             self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);
@@ -385,7 +385,7 @@ impl Engine {
             Some(0) => Mover::ThisMember,
             Some(_) => Mover::FirstMember,
         };
-        let redirected = cx.log.follow_integrations(now.wall, &cx.state.config.outline, mover);
+        let redirected = cx.log.move_with_integrations(now.wall, &cx.state.config.outline, mover);
         self.report_redirected(now, redirected);
         for alerts in &self.move_pending(now, is_regrouped) {
             self.report(now, &Observation::Abandoned(alerts));

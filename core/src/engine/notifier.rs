@@ -96,7 +96,7 @@ pub(super) struct Notifier {
     handoffs: Handoffs,
     notices: Notices,
     /// When the earliest of these, a redial or a review of old pages is due.
-    follow_at: Option<Instant>,
+    background_work_at: Option<Instant>,
 
     reports: VecDeque<Report>,
     /// A decision that takes effect after its reports, whose observers still need the delivery.
@@ -145,7 +145,7 @@ impl Notifier {
             announcements: Announcements::default(),
             handoffs: Handoffs::default(),
             notices: Notices::default(),
-            follow_at: None,
+            background_work_at: None,
             reports: VecDeque::new(),
             decided: None,
             external_url,
@@ -251,7 +251,11 @@ impl Notifier {
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let mut own = None;
         if !self.is_stopping {
-            own = earliest_of([self.throttles.next_at(), self.fallbacks.next_at(), self.follow_at]);
+            own = earliest_of([
+                self.throttles.next_at(),
+                self.fallbacks.next_at(),
+                self.background_work_at,
+            ]);
         }
         let own = own.map(|at| Deadline { at, reason: Reason::Delivery });
         earliest_of([own, self.deliveries.deadline(), self.lease_deadline()])

@@ -43,7 +43,7 @@ impl NotificationLog {
     /// Continues under a `new` configuration. Pending alerts move along with their integrations, or
     /// to those that replace them. The entries move too, with the pages of single recipients.
     /// Returns the integrations that have kept their positions, and none of their destinations.
-    pub(in crate::engine) fn follow_integrations(
+    pub(in crate::engine) fn move_with_integrations(
         &mut self,
         now: Timestamp,
         new: &Arc<Outline>,

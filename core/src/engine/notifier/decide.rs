@@ -110,8 +110,10 @@ impl Notifier {
             Decision::Skip(reason) => return Ok(Verdict::Skip(reason)),
         };
         self.outage_gate(cx, id, plan)?;
-        // A member of a summary has passed these three, which now apply to the summary.
+        // A member of a summary has passed these four, which now apply to the summary.
         if self.open[id].admission != Admission::Summarized {
+            // The throttle comes first, so that a group which both would hold keeps its rank by
+            // urgency in the throttle's queue. `summary_gates` has the opposite order.
             self.throttle_gate(cx, id, plan, reason)?;
             self.pacing_gate(cx, id, plan)?;
             self.reconnect_gate(cx, id, plan)?;

@@ -1,5 +1,6 @@
 //! What follows a message that a service has accepted: polls for its receipts and replies, redials,
-//! and the notices of acknowledgements and handoffs.
+//! and the notices of acknowledgements and handoffs. These and the summaries of old pages are the
+//! notifier's *background work*, which no flush starts and which shares one timer.
 
 use alloc::{boxed::Box, format, sync::Arc, vec::Vec};
 
@@ -51,16 +52,16 @@ use crate::{
 // The timer, and the events that set it.
 impl Notifier {
     #[inline]
-    pub(in crate::engine) fn is_following_due(&self, now: Instant) -> bool {
-        self.follow_at.is_some_and(|at| at <= now) && !self.is_stopping
+    pub(in crate::engine) fn is_background_work_due(&self, now: Instant) -> bool {
+        self.background_work_at.is_some_and(|at| at <= now) && !self.is_stopping
     }
 
     /// Applies the receipts of peers, and starts the summaries of old pages, redials, notices and
     /// polls that are due. Poll afterwards.
     #[cold]
-    pub(in crate::engine) fn follow(&mut self, cx: &mut Context<'_>, ids: &mut Ids) {
+    pub(in crate::engine) fn run_background_work(&mut self, cx: &mut Context<'_>, ids: &mut Ids) {
         let now = cx.state.now.instant;
-        self.follow_at = None;
+        self.background_work_at = None;
         for receipts in core::mem::take(&mut self.peer_receipts) {
             self.on_receipts(cx, receipts.change());
         }
@@ -70,38 +71,38 @@ impl Notifier {
         for integration in self.phones.take_due_redials(cx, self.lead(cx)) {
             self.submit_unanswered(cx, &integration);
         }
-        self.follow_by(self.phones.next_redial_at());
+        self.schedule_background_work(self.phones.next_redial_at());
 
         if let Some(acknowledgement) = self.announcements.take_due(cx) {
             self.announce(cx, &acknowledgement);
         }
-        self.follow_by(self.announcements.next_at().map(|at| at.max(now)));
+        self.schedule_background_work(self.announcements.next_at().map(|at| at.max(now)));
 
         for notice in self.handoffs.take_due(cx, self.position(cx), &self.external_url) {
             self.notices.open(&mut self.deliveries, notice);
         }
-        self.follow_by(self.handoffs.next_at());
+        self.schedule_background_work(self.handoffs.next_at());
 
         if let Some(round) = self.polls.take_round(now) {
             self.run_round(cx, ids, round);
         }
-        self.follow_by(self.polls.next_at());
+        self.schedule_background_work(self.polls.next_at());
     }
 
-    /// Has [`follow`](Self::follow) called by a time, if there is one.
-    pub(super) fn follow_by(&mut self, at: Option<Instant>) {
-        self.follow_at = earliest(self.follow_at, at);
+    /// Has [`run_background_work`](Self::run_background_work) called no later than `at`.
+    pub(super) fn schedule_background_work(&mut self, at: Option<Instant>) {
+        self.background_work_at = earliest(self.background_work_at, at);
     }
 
     /// Continues with the restored records.
-    pub(in crate::engine) fn resume_following(&mut self, cx: &Context<'_>) {
+    pub(in crate::engine) fn resume_background_work(&mut self, cx: &Context<'_>) {
         self.retry_old_pages(cx);
         if !cx.records.messages().is_empty() {
             self.schedule_round(cx.state.now);
         }
         for acknowledgement in cx.records.acknowledgements().iter() {
             let at = self.announcements.schedule(cx, acknowledgement, false, self.peer_timeout);
-            self.follow_by(at);
+            self.schedule_background_work(at);
         }
     }
 
@@ -110,29 +111,31 @@ impl Notifier {
         let now = cx.state.now;
         let Some(record) = cx.records.get(&changed.id) else { return };
         // This member shares the changes that it makes itself.
-        let is_own = changed.is_shared;
+        let is_made_here = changed.is_shared;
         match (&changed.id, &record.content) {
             (Id::Message(id), Content::Message(new)) => {
                 self.schedule_round(now);
                 // A member that returns takes older failures from the notification log.
                 let is_recent = now.wall.since(record.timestamp) < self.peer_timeout;
-                if !is_own {
+                if !is_made_here {
                     self.on_peer_message(cx, *id, changed.old.as_ref(), new.as_ref(), is_recent);
                 }
             }
             (Id::Override(_), _) => {
                 self.fallbacks.on_override(now.instant);
                 self.old_summaries.review_all_by(now.instant);
-                self.follow_by(self.old_summaries.next_at());
+                self.schedule_background_work(self.old_summaries.next_at());
                 self.check_handoffs(now.instant, cx.state.config);
             }
-            (Id::Handoff(_), _) if !is_own => self.check_handoffs(now.instant, cx.state.config),
+            (Id::Handoff(_), _) if !is_made_here => {
+                self.check_handoffs(now.instant, cx.state.config)
+            }
             (_, Content::Acknowledgement(new)) if changed.old.is_none() => {
-                let at = self.announcements.schedule(cx, new, is_own, self.peer_timeout);
-                self.follow_by(at);
+                let at = self.announcements.schedule(cx, new, is_made_here, self.peer_timeout);
+                self.schedule_background_work(at);
                 if !cx.records.messages().is_empty() {
                     self.replies.on_acknowledged(&new.alerts);
-                    self.follow_by(Some(now.instant));
+                    self.schedule_background_work(Some(now.instant));
                 }
             }
             _ => {}
@@ -160,7 +163,7 @@ impl Notifier {
             }
             Some(Content::Message(Some(old))) if old.awaits_receipt() && is_recent => {
                 self.peer_receipts.push(PeerReceipts { id, old: old.clone(), new: new.cloned() });
-                self.follow_by(Some(now));
+                self.schedule_background_work(Some(now));
             }
             Some(_) => {}
         }
@@ -168,7 +171,7 @@ impl Notifier {
 
     pub(super) fn check_handoffs(&mut self, now: Instant, config: &Config) {
         let at = self.handoffs.on_change(now, config);
-        self.follow_by(at);
+        self.schedule_background_work(at);
     }
 
     /// Opens the notices of an acknowledgement.
@@ -230,7 +233,7 @@ impl Notifier {
 
     fn schedule_round(&mut self, now: Now) {
         self.polls.schedule_round(now);
-        self.follow_by(self.polls.next_at());
+        self.schedule_background_work(self.polls.next_at());
     }
 
     /// Finds the polls that are needed in a round, and starts them.
@@ -286,10 +289,10 @@ impl Notifier {
         let Polled { findings, outcome } = &polled;
         let error = describe_failure(&request.subject.query, outcome);
         let is_refused = matches!(outcome, Outcome::Fail { .. });
-        let is_own = |integration: &Integration, query: &Query| {
+        let is_polled = |integration: &Integration, query: &Query| {
             Subject::new(integration, query.clone()).as_ref() == Some(&request.subject)
         };
-        let calls = self.tests.on_polled(is_own, &findings.status, error.as_deref(), is_refused);
+        let calls = self.tests.on_polled(is_polled, &findings.status, error.as_deref(), is_refused);
         self.report_tests(calls);
         self.apply_findings(cx, &request, findings, error.is_none());
         if is_refused {
@@ -385,7 +388,7 @@ impl Notifier {
         let Some(integration) = sender_of(cx.state.config, old) else { return };
         let key = Key { index: integration.index, ..old.key.clone() };
         let next_redial = self.phones.on_receipts(cx, integration, &key, change, self.lead(cx));
-        self.follow_by(next_redial);
+        self.schedule_background_work(next_redial);
         if new.is_none_or(|new| !new.awaits_receipt() && new.failed().next().is_none()) {
             self.reports.push_back(receipts::health_report(&key, None));
         }

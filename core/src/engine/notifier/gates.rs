@@ -187,7 +187,12 @@ impl Notifier {
             Wait::OwnLease => self.announce_lease(cx, id),
             // The peers would meet the same limit, so this member keeps its lease.
             Wait::RateLimit | Wait::EndpointDown => None,
-            _ => self.release_lease(cx, id),
+            Wait::ClusterSync
+            | Wait::PeerPosition
+            | Wait::PeerLease
+            | Wait::WarmUp
+            | Wait::Limit
+            | Wait::Call => self.release_lease(cx, id),
         };
         self.gossip_lease(message);
         self.deliveries.wait(id, delay.until);

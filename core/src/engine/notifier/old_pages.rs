@@ -160,7 +160,7 @@ impl Notifier {
         // The other groups of a burst follow within this time.
         let at = cx.state.now.instant + GATHER_TIME;
         self.old_summaries.queue(&old_pages_key(&page.key)).review_by(at);
-        self.follow_by(Some(at));
+        self.schedule_background_work(Some(at));
         cx.log.add_old_page(page);
     }
 }

@@ -49,7 +49,7 @@ impl Notifier {
         for integration in cx.log.old_pages().integrations() {
             self.old_summaries.queue(integration).review_by(now);
         }
-        self.follow_by(self.old_summaries.next_at());
+        self.schedule_background_work(self.old_summaries.next_at());
     }
 
     /// Takes a notification or a receiver test that the integration of a key has accepted.
@@ -61,7 +61,7 @@ impl Notifier {
         if is_digest(&key.group_key) || *key.group_key == *OLD_PAGES_KEY {
             self.old_summaries.review_all_by(now);
         }
-        self.follow_by(self.old_summaries.next_at());
+        self.schedule_background_work(self.old_summaries.next_at());
     }
 
     /// Takes the evidence in a log entry that a peer has written.
@@ -91,7 +91,7 @@ impl Notifier {
         for integration in self.old_summaries.take_due(cx.state.now.instant) {
             self.open_old_summaries(cx, &integration);
         }
-        self.follow_by(self.old_summaries.next_at());
+        self.schedule_background_work(self.old_summaries.next_at());
     }
 
     fn open_old_summaries(&mut self, cx: &mut Context<'_>, integration: &Key) {
@@ -268,7 +268,7 @@ impl Notifier {
         }
         // At a shutdown, no timer would send the resolution.
         self.open_old_summaries(cx, integration);
-        self.follow_by(self.old_summaries.next_at());
+        self.schedule_background_work(self.old_summaries.next_at());
     }
 
     fn on_old_summary_delivered(

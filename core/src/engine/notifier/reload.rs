@@ -38,8 +38,8 @@ impl Notifier {
             }
             match self.deliveries.role(id) {
                 Some(Role::Group | Role::Digest) => {
-                    self.follow_group(cx, id);
-                    self.follow_integration(cx, id);
+                    self.rekey_delivery(cx, id);
+                    self.restart_if_reconfigured(cx, id);
                 }
                 Some(Role::Summary { .. }) => self.end_obsolete_summary(cx, id),
                 _ => {}
@@ -48,7 +48,7 @@ impl Notifier {
     }
 
     /// Moves a delivery and its pending pages to the key that its group has now.
-    fn follow_group(&mut self, cx: &mut Context<'_>, id: DeliveryId) {
+    fn rekey_delivery(&mut self, cx: &mut Context<'_>, id: DeliveryId) {
         let plan = self.deliveries.plan(id).expect("the caller has found the delivery");
         let old = plan.log_key.clone();
         let Some(group_id) = self.open[id].group else { return };
@@ -67,7 +67,7 @@ impl Notifier {
     }
 
     /// Restarts a delivery whose integration has changed, or ends it if that was removed.
-    fn follow_integration(&mut self, cx: &mut Context<'_>, id: DeliveryId) {
+    fn restart_if_reconfigured(&mut self, cx: &mut Context<'_>, id: DeliveryId) {
         let plan = self.deliveries.plan(id).expect("the caller has found the delivery");
         let integration = cx.state.config.integration(&plan.log_key);
         if integration == Some(&plan.integration) {

@@ -134,7 +134,7 @@ impl Notifier {
         end_attempts(cx, finished);
         if open.is_redial {
             let next_redial = self.phones.postpone_redial(cx, &plan.log_key, self.lead(cx));
-            self.follow_by(next_redial);
+            self.schedule_background_work(next_redial);
         }
         // The resolved alerts leave the group, although the entry still has them as firing.
         if !plan.integration.send_resolved && !plan.hashes.resolved.is_empty() {

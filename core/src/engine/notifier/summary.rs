@@ -268,6 +268,8 @@ impl Notifier {
     fn summary_gates(&mut self, cx: &Context<'_>, caller: Caller<'_>) -> Gate {
         let Caller { id, plan, .. } = caller;
         self.throttles.leave_queue(id);
+        // Unlike a group, a summary meets the quota first. With its high rank, it would otherwise
+        // become the throttle's next probe while it cannot send.
         self.pacing_gate(cx, id, plan)?;
         // It stands for many notifications, so it ranks with the critical ones.
         let urgency = Urgency { severity: Severity::Critical, since: plan.since };

@@ -20,23 +20,29 @@ impl Filters {
         alerts: impl Iterator<Item = &'a Labels>,
     ) -> Vec<String> {
         let names = self.at_filters.iter().filter_map(|(_, filter)| match filter {
-            AtFilter::Person { name, .. } => person(view, name),
-            AtFilter::Receiver(matcher) => receiver(view, matcher),
+            AtFilter::Person { name, .. } => person_warning(view, name),
+            AtFilter::Receiver(matcher) => receiver_warning(view, matcher),
             _ => None,
         });
-        let mut labels =
-            Vec::from_iter(self.matchers.iter().filter_map(|it| Some((it, label(view, it)?))));
+        let mut labels = Vec::from_iter(
+            self.matchers
+                .iter()
+                .filter_map(|matcher| Some((matcher, label_warning(view, matcher)?))),
+        );
         for alert in alerts {
             if labels.is_empty() {
                 break;
             }
-            labels.retain(|(it, _)| alert.get(it.name()).is_none() || !it.matches(alert));
+            labels.retain(|(matcher, _)| {
+                alert.get(matcher.name()).is_none() || !matcher.matches(alert)
+            });
         }
-        names.chain(labels.into_iter().map(|it| it.1)).collect()
+        names.chain(labels.into_iter().map(|(_, warning)| warning)).collect()
     }
 }
 
-fn person(view: &View, name: &str) -> Option<String> {
+/// Returns the warning for a name that no person has.
+fn person_warning(view: &View, name: &str) -> Option<String> {
     (!is_person(view, name)).then(|| {
         format!(
             "Unknown person “{}”: the people in the extensions file do not include this name, so \
@@ -46,10 +52,11 @@ fn person(view: &View, name: &str) -> Option<String> {
     })
 }
 
-fn receiver(view: &View, matcher: &Matcher) -> Option<String> {
+/// Returns the warning for a matcher that names no receiver.
+fn receiver_warning(view: &View, matcher: &Matcher) -> Option<String> {
     let is_named =
         |name: &str| matcher.matches_value(name.as_bytes()) == matcher.op().is_positive();
-    let is_known = view.config.receivers.iter().any(|it| is_named(&it.name));
+    let is_known = view.config.receivers.iter().any(|receiver| is_named(&receiver.name));
     (!is_known).then(|| unknown_receiver(matcher.value()))
 }
 
@@ -59,11 +66,11 @@ pub(in crate::ui) fn unknown_receiver(name: &str) -> String {
 }
 
 /// Returns the warning for a label matcher that looks like an `@` filter, if it finds no label.
-fn label(view: &View, matcher: &Matcher) -> Option<String> {
+fn label_warning(view: &View, matcher: &Matcher) -> Option<String> {
     let (name, value) = (matcher.name(), matcher.value());
     let unknown = match name {
-        "person" => person(view, value),
-        "receiver" => receiver(view, matcher),
+        "person" => person_warning(view, value),
+        "receiver" => receiver_warning(view, matcher),
         "state" => (!STATES.contains(&value)).then(|| {
             format!("Unknown state “{}”: the states are {}.", short(value, 80), STATES.join(", "))
         }),

@@ -10,7 +10,7 @@
 //! in the notification log, which a restart restores and a reload moves.
 
 mod line;
-mod missed;
+mod missed_pages;
 mod redials;
 
 use alloc::{
@@ -20,7 +20,7 @@ use alloc::{
 use core::time::Duration;
 
 pub(crate) use self::line::{Caller, Dial, RECHECK};
-use self::{line::Line, missed::MissedPages, redials::Redials};
+use self::{line::Line, missed_pages::MissedPages, redials::Redials};
 use crate::{
     cow::Sorted,
     delivery::{Deliveries, Plan},

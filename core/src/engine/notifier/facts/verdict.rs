@@ -83,6 +83,13 @@ impl Wait {
 
     /// Returns whether the receiver is the cause.
     pub(crate) const fn is_receiver(self) -> bool {
-        matches!(self, Self::RateLimit | Self::EndpointDown | Self::Limit | Self::Call)
+        match self {
+            Self::RateLimit | Self::EndpointDown | Self::Limit | Self::Call => true,
+            Self::ClusterSync
+            | Self::PeerPosition
+            | Self::PeerLease
+            | Self::OwnLease
+            | Self::WarmUp => false,
+        }
     }
 }
