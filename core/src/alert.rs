@@ -8,8 +8,9 @@ mod store;
 
 pub use campana_labels::alert::Alert;
 
-pub(crate) use self::store::{AlertTimes, AtStop, Restored, Watch, fingerprints};
+pub(crate) use self::store::{AtStop, Restored, Watch, fingerprints};
 pub use self::{
     batch::{AlertBatch, Posted, PostedRef},
-    store::{Change, Entry, Mark, Rejected, RouteLists, Store, Upserted, times},
+    firing::Update,
+    store::{AlertTimes, Change, Entry, Mark, Rejected, RouteLists, Store},
 };

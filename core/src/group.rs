@@ -84,9 +84,6 @@ pub struct FlushInProgress {
     /// Whether resolved alerts must stay in the group after this flush, for example because a
     /// delivery was left to a peer and is not confirmed yet.
     pub held: bool,
-    /// Whether the group's next tick fell due while this flush was still in progress. Only
-    /// [`Groups::pop_due`] sets it; the node flushes a busy group at once instead.
-    pub overdue: bool,
 }
 
 /// Why the resolved alerts of a flush stay in their group although no delivery has failed. A later

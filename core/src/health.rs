@@ -405,27 +405,6 @@ impl HealthTracker {
         Some(Change::Fails(error.clone()))
     }
 
-    /// Returns the groups that have been pending at all of a receiver's integrations since `since`
-    /// or earlier.
-    pub fn pending(&self, receiver: &str, since: Timestamp) -> Vec<Arc<str>> {
-        let since = since.parts().0;
-        let old = self.all_undelivered(receiver).filter(|(_, begun)| *begun <= since);
-        old.map(|(key, _)| key.clone()).collect()
-    }
-
-    /// Returns the groups that are pending at all integrations of a receiver, and since when.
-    fn all_undelivered(&self, receiver: &str) -> impl Iterator<Item = (&Arc<str>, i64)> {
-        let slots = self.table.keys().filter(|slot| *slot.receiver == *receiver);
-        let waits: Option<Vec<&Waits>> = slots.map(|slot| self.waits.get(slot)).collect();
-        let waits = waits.unwrap_or_default();
-        let first = waits.first().map(|first| first.groups.keys());
-        first.into_iter().flatten().filter_map(move |key| {
-            let begun: Option<Vec<i64>> =
-                waits.iter().map(|waits| waits.groups.get(key).copied()).collect();
-            Some((key, begun?.into_iter().max()?))
-        })
-    }
-
     /// Returns whether all of a receiver's integrations are failing.
     pub fn is_failing(&self, receiver: &str) -> bool {
         let mut own = self.of(receiver).peekable();
@@ -529,7 +508,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_is_pending_until_one_integration_is_notified() {
+    fn a_group_is_pending_at_each_integration_until_that_is_notified() {
         let mut all = tracker(2);
         let (a, b): (Arc<str>, Arc<str>) = ("a".into(), "b".into());
         for index in 0..2 {
@@ -537,16 +516,15 @@ mod tests {
             all.wanted(&slot(index), &b, at(9));
             all.wanted(&slot(index), &a, at(20));
         }
-        assert!(all.pending("team", at(4)).is_empty());
-        assert_eq!(all.pending("team", at(5)), core::slice::from_ref(&a));
+        let pending = |all: &HealthTracker, index| {
+            let health = &all.table()[&slot(index)];
+            (health.waiting, health.oldest)
+        };
+        assert_eq!(pending(&all, 1), (2, Some(at(5))));
         assert!(!all.is_failing("team"));
-        assert_eq!(all.pending("team", at(8)).len(), 1);
-        assert_eq!(all.pending("team", at(9)), [a.clone(), b.clone()]);
         all.settled(&slot(1), "a");
-        assert_eq!(all.pending("team", at(9)), [b]);
-        let table = all.table();
-        assert_eq!((table[&slot(0)].waiting, table[&slot(1)].waiting), (2, 1));
+        assert_eq!([pending(&all, 0), pending(&all, 1)], [(2, Some(at(5))), (1, Some(at(9)))]);
         all.configure(vec![slot(0)], |key| key == "a");
-        assert_eq!(all.pending("team", at(9)), [a]);
+        assert_eq!(pending(&all, 0), (1, Some(at(5))));
     }
 }

@@ -66,7 +66,6 @@ use crate::{
     access::Actor,
     history::StoredHistory,
     id::AlertId,
-    persist::LazyFile,
     time::Timestamp,
     view::{View, forecast::Forecast, noise::Clock},
 };
@@ -140,8 +139,6 @@ pub struct RenderInputs<'a> {
     pub zone: Clock,
     /// Whether history is enabled.
     pub remembers: bool,
-    /// The history files that the page [needs](Page::wants_history).
-    pub files: Vec<(String, Vec<u8>)>,
     /// Computes the forecast for an alert.
     pub foresee: Option<&'a dyn Fn(AlertId) -> Forecast>,
 }
@@ -259,30 +256,6 @@ impl Page {
         }
     }
 
-    /// Renders the page from a view alone, at wall-clock time `now`.
-    pub fn render(&self, about: About<'_>, view: &View, now: Timestamp) -> Rendered {
-        self.render_with(about, view, now, RenderInputs::default())
-    }
-
-    /// Renders the page at wall-clock time `now`.
-    pub fn render_with(
-        &self,
-        about: About<'_>,
-        view: &View,
-        now: Timestamp,
-        mut inputs: RenderInputs<'_>,
-    ) -> Rendered {
-        let files = inputs.files.drain(..).map(LazyFile::in_memory).collect();
-        self.render_for(
-            HttpInputs::default(),
-            about,
-            view,
-            now,
-            inputs,
-            &StoredHistory::new(files, false),
-        )
-    }
-
     /// Renders the page for a request.
     pub(crate) fn render_for(
         &self,
@@ -293,7 +266,7 @@ impl Page {
         inputs: RenderInputs<'_>,
         stored: &StoredHistory,
     ) -> Rendered {
-        let RenderInputs { zone, remembers, foresee, .. } = inputs;
+        let RenderInputs { zone, remembers, foresee } = inputs;
         let cx = Context {
             about,
             view,

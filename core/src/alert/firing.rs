@@ -45,8 +45,9 @@ pub(crate) enum Transition {
 
 /// The result of a post.
 #[derive(Clone, Debug)]
-pub(crate) struct Update {
-    pub(crate) id: AlertId,
+pub struct Update {
+    /// The stored alert.
+    pub id: AlertId,
     pub(crate) transition: Transition,
     pub(crate) change: Change,
     pub(crate) before: LastPost,

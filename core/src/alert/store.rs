@@ -132,15 +132,6 @@ pub enum Mark {
     Suppressed,
 }
 
-/// The result of an upsert.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Upserted {
-    /// The alert was not known.
-    New(AlertId),
-    /// The alert was known; its times, annotations and generator URL are now up to date.
-    Known(AlertId, Change),
-}
-
 /// How much a post changed an alert, from the least to the most significant change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Change {
@@ -206,43 +197,13 @@ impl Store {
 
     /// Stores a posted alert, or merges it with the one of the same labels.
     ///
-    /// `starts_at`, `ends_at` and `timeout` are the result of [`times`] for the client's times.
+    /// `known` is the result of [`find_all`](Self::find_all). `None` is looked up again, because
+    /// the alert may have occurred earlier in the batch.
     ///
     /// # Errors
     /// The alert name's bucket is full. The store is unchanged.
-    pub fn upsert(
-        &mut self,
-        posted: &PostedRef<'_>,
-        times: (Stamp, Stamp, bool),
-        now: Timestamp,
-    ) -> Result<Upserted, Rejected> {
-        self.upsert_found(None, posted, times, now)
-    }
-
-    /// As [`upsert`](Self::upsert), with the result of [`find_all`](Self::find_all) as `known`.
-    /// `None` is looked up again, because the alert may have occurred earlier in the batch.
-    ///
-    /// # Errors
-    /// The alert name's bucket is full. The store is unchanged.
-    pub fn upsert_found(
-        &mut self,
-        known: Option<AlertId>,
-        posted: &PostedRef<'_>,
-        times: (Stamp, Stamp, bool),
-        now: Timestamp,
-    ) -> Result<Upserted, Rejected> {
-        let (starts_at, ends_at, end_is_timeout) = times;
-        let times = AlertTimes { starts_at, ends_at, end_is_timeout };
-        Ok(match self.post(known, posted, times, now)? {
-            Update { id, transition: Transition::New, .. } => Upserted::New(id),
-            Update { id, old_annotations: Some(_), .. } => Upserted::Known(id, Change::Life),
-            update => Upserted::Known(update.id, update.exact_change()),
-        })
-    }
-
-    /// As [`upsert_found`](Self::upsert_found), with the effect on the alert's firing.
     #[inline(always)]
-    pub(crate) fn post(
+    pub fn post(
         &mut self,
         known: Option<AlertId>,
         posted: &PostedRef<'_>,
@@ -307,22 +268,8 @@ impl Store {
         Some(self.insert(alert, fingerprint))
     }
 
-    /// Removes the resolved alerts that are in no group, and passes each to `gone`.
-    pub fn sweep(&mut self, now: Timestamp, gone: impl FnMut(AlertId, &Entry)) -> usize {
-        self.sweep_some(now, 0..self.end(), gone)
-    }
-
-    /// As [`sweep`](Self::sweep), among the alerts with these indexes.
-    pub fn sweep_some(
-        &mut self,
-        now: Timestamp,
-        indexes: Range<u32>,
-        gone: impl FnMut(AlertId, &Entry),
-    ) -> usize {
-        self.sweep_unused(now, indexes, |_| false, gone)
-    }
-
-    /// As [`sweep_some`](Self::sweep_some), except for the alerts that are still used.
+    /// Removes those alerts with these indexes that have resolved, are in no group and are not
+    /// used. Passes each to `gone`, and returns their number.
     pub(crate) fn sweep_unused(
         &mut self,
         now: Timestamp,
@@ -597,7 +544,7 @@ fn change_of(old: &Alert, new: AlertTimes, now: Timestamp) -> Change {
 
 /// The start and end of a posted alert, with defaults for those that the client omitted.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct AlertTimes {
+pub struct AlertTimes {
     pub(crate) starts_at: Stamp,
     pub(crate) ends_at: Stamp,
     /// Whether the client gave no end, so that `ends_at` comes from `resolve_timeout`.
@@ -605,8 +552,12 @@ pub(crate) struct AlertTimes {
 }
 
 impl AlertTimes {
-    /// Fills in the times that a client omitted, as described at [`times`].
-    pub(crate) fn new(
+    /// Fills in the times that a client omitted. A missing start defaults to the end, or to now. A
+    /// missing end is `resolve_timeout` from now.
+    ///
+    /// # Errors
+    /// The end is before the start.
+    pub fn new(
         starts_at: Option<Stamp>,
         ends_at: Option<Stamp>,
         resolve_timeout: Duration,
@@ -624,21 +575,6 @@ impl AlertTimes {
         }
         Ok(Self { starts_at, ends_at, end_is_timeout })
     }
-}
-
-/// Fills in the times that a client omitted. A missing start defaults to the end, or to now. A
-/// missing end is `resolve_timeout` from now, in which case the returned flag is true.
-///
-/// # Errors
-/// The end is before the start.
-pub fn times(
-    starts_at: Option<Stamp>,
-    ends_at: Option<Stamp>,
-    resolve_timeout: Duration,
-    now: Timestamp,
-) -> Result<(Stamp, Stamp, bool), &'static str> {
-    let times = AlertTimes::new(starts_at, ends_at, resolve_timeout, now)?;
-    Ok((times.starts_at, times.ends_at, times.end_is_timeout))
 }
 
 /// Returns the start and end of a known alert that is posted again.
@@ -692,15 +628,25 @@ mod tests {
         start: Option<i64>,
         end: Option<i64>,
         now: i64,
-    ) -> Upserted {
+    ) -> Update {
         let mut batch = AlertBatch::new();
         let labels = Labels::from_pairs([("alertname", name)]);
         batch.push_labels(&labels, &Labels::empty(), "", (start.map(secs), end.map(secs)));
         let posted = batch.iter().next().expect("one alert");
         let now = secs(now).at;
-        let times = times(posted.starts_at, posted.ends_at, Duration::from_secs(300), now)
-            .expect("times in order");
-        store.upsert(&posted, times, now).expect("no limit")
+        let times =
+            AlertTimes::new(posted.starts_at, posted.ends_at, Duration::from_secs(300), now)
+                .expect("times in order");
+        store.post(None, &posted, times, now).expect("no limit")
+    }
+
+    fn new_id(update: &Update) -> AlertId {
+        assert!(matches!(update.transition, Transition::New), "{update:?}");
+        update.id
+    }
+
+    fn change(update: &Update) -> (AlertId, Change) {
+        (update.id, update.exact_change())
     }
 
     fn period(store: &Store, id: AlertId) -> (i64, i64) {
@@ -718,7 +664,8 @@ mod tests {
         }
         let mut store = Store::new(0);
         for posted in batch.iter() {
-            store.upsert(&posted, (secs(1), secs(9), false), now).expect("no limit");
+            let times = AlertTimes { starts_at: secs(1), ends_at: secs(9), end_is_timeout: false };
+            store.post(None, &posted, times, now).expect("no limit");
         }
         let saved = store.iter().map(|(_, Entry { alert, .. })| Alert {
             annotations: Labels::from_pairs(alert.annotations.iter()),
@@ -736,20 +683,18 @@ mod tests {
     #[test]
     fn a_refresh_keeps_the_first_start_and_moves_the_timeout() {
         let mut store = Store::new(0);
-        let Upserted::New(id) = post(&mut store, "a", None, None, 1000) else { panic!("new") };
-        assert_eq!(post(&mut store, "a", None, None, 1060), Upserted::Known(id, Change::End));
+        let id = new_id(&post(&mut store, "a", None, None, 1000));
+        assert_eq!(change(&post(&mut store, "a", None, None, 1060)), (id, Change::End));
         assert_eq!(period(&store, id), (1000, 1360));
-        assert_eq!(post(&mut store, "a", None, None, 1060), Upserted::Known(id, Change::Nothing));
+        assert_eq!(change(&post(&mut store, "a", None, None, 1060)), (id, Change::Nothing));
         let ended = post(&mut store, "a", None, Some(1070), 1070);
-        assert_eq!(ended, Upserted::Known(id, Change::Life));
+        assert_eq!(change(&ended), (id, Change::Life));
     }
 
     #[test]
     fn an_explicit_far_end_survives_posts_without_end() {
         let mut store = Store::new(0);
-        let Upserted::New(id) = post(&mut store, "a", Some(1000), Some(9000), 1000) else {
-            panic!()
-        };
+        let id = new_id(&post(&mut store, "a", Some(1000), Some(9000), 1000));
         post(&mut store, "a", None, None, 1060);
         assert_eq!(period(&store, id), (1000, 9000));
     }
@@ -757,7 +702,7 @@ mod tests {
     #[test]
     fn firing_again_after_resolution_starts_a_new_period() {
         let mut store = Store::new(0);
-        let Upserted::New(id) = post(&mut store, "a", Some(1000), None, 1000) else { panic!() };
+        let id = new_id(&post(&mut store, "a", Some(1000), None, 1000));
         post(&mut store, "a", Some(1000), Some(1100), 1100);
         assert_eq!(period(&store, id), (1000, 1100));
         post(&mut store, "a", Some(1200), None, 1200);
@@ -767,25 +712,23 @@ mod tests {
     #[test]
     fn sweep_removes_only_resolved_alerts_without_a_group() {
         let mut store = Store::new(0);
-        let Upserted::New(a) = post(&mut store, "a", Some(1000), Some(1010), 1005) else {
-            panic!()
-        };
-        let Upserted::New(b) = post(&mut store, "b", Some(1000), Some(1010), 1005) else {
-            panic!()
-        };
+        let a = new_id(&post(&mut store, "a", Some(1000), Some(1010), 1005));
+        let b = new_id(&post(&mut store, "b", Some(1000), Some(1010), 1005));
         store.get_mut(b).expect("stored").groups = 1;
         let mut gone = Vec::new();
-        assert_eq!(store.sweep(secs(1009).at, |id, _| gone.push(id)), 0);
-        assert_eq!(store.sweep(secs(1010).at, |id, _| gone.push(id)), 1);
+        let mut sweep =
+            |now| store.sweep_unused(now, 0..store.end(), |_| false, |id, _| gone.push(id));
+        assert_eq!(sweep(secs(1009).at), 0);
+        assert_eq!(sweep(secs(1010).at), 1);
         assert_eq!((gone, store.len()), (alloc::vec![a], 1));
-        assert!(matches!(post(&mut store, "a", None, None, 1020), Upserted::New(_)));
+        assert!(matches!(post(&mut store, "a", None, None, 1020).transition, Transition::New));
     }
 
     #[test]
     fn a_batch_is_found_in_its_order() {
         let mut store = Store::new(0);
-        let Upserted::New(a) = post(&mut store, "a", None, None, 1000) else { panic!("new") };
-        let Upserted::New(b) = post(&mut store, "b", None, None, 1000) else { panic!("new") };
+        let a = new_id(&post(&mut store, "a", None, None, 1000));
+        let b = new_id(&post(&mut store, "b", None, None, 1000));
         let mut batch = AlertBatch::new();
         for name in ["b", "c", "a", "b"] {
             let labels = Labels::from_pairs([("alertname", name)]);
@@ -807,8 +750,9 @@ mod tests {
         let try_post = |store: &mut Store, n: usize, now: i64| {
             let posted = batch.iter().nth(n).expect("two alerts");
             let now = secs(now).at;
-            let times = times(None, None, Duration::from_secs(300), now).expect("in order");
-            store.upsert(&posted, times, now)
+            let times =
+                AlertTimes::new(None, None, Duration::from_secs(300), now).expect("in order");
+            store.post(None, &posted, times, now).map(|update| update.id)
         };
         assert!(try_post(&mut store, 0, 1000).is_ok());
         assert_eq!(try_post(&mut store, 1, 1000), Err(Rejected::NameLimit { max: 1 }));

@@ -1,6 +1,6 @@
 //! Serves the pages and static assets of the web UI.
 
-use alloc::{format, string::String, sync::Arc, vec::Vec};
+use alloc::{format, string::String, sync::Arc};
 
 use super::{
     Head, Query, Response, WhatIfRequest,
@@ -50,7 +50,6 @@ pub(super) fn render(
     let inputs = RenderInputs {
         zone: zone.clone(),
         remembers: !site.storage.is_empty(),
-        files: Vec::new(),
         foresee: Some(&|id| foresee(view, now, ForecastSubject::Alert(id))),
     };
     let stored = query.history_files(view, now);

@@ -200,7 +200,6 @@ impl Dispatcher {
             alerts: flush.alerts.len(),
             resolved,
             held,
-            overdue: false,
         }
     }
 

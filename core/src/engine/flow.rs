@@ -582,7 +582,7 @@ impl Engine {
             }
             None => {
                 let state = self.state.lend(now);
-                let flush_result = state.groups.settle(now.instant, in_progress, state.alerts);
+                let flush_result = state.groups.settle(in_progress, state.alerts);
                 return self.on_flush_ended(now, None, &flush_result);
             }
         };
@@ -841,9 +841,7 @@ impl Engine {
         if error.is_none() && self.nflog.would_lose_page(&state, flush_id) {
             state.groups.keep_resolved(flush_id, KeepResolved::PageMovedHere);
         }
-        if let Some(mut flush_result) =
-            state.groups.delivered(now.instant, flush_id, error, state.alerts)
-        {
+        if let Some(mut flush_result) = state.groups.delivered(flush_id, error, state.alerts) {
             let flush = &flush_result.flight;
             if !flush.resolved.is_empty() && (flush.held || !flush.errors.is_empty()) {
                 let Parts { mut cx, notifier, .. } = self.parts(now);

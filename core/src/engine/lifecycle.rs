@@ -86,7 +86,7 @@ impl Engine {
         deliveries.configure(config.template_set(), true);
         let mut engine = Self {
             state: State::new(now, &settings, config.clone(), seed),
-            nflog: NotificationLog::new(Log::new(settings.data_retention), settings.data_retention),
+            nflog: NotificationLog::new(Log::default(), settings.data_retention),
             dispatcher: Dispatcher::new(external_url.clone(), settings.dispatch_flush_on_unmute),
             records: OnCallStore::default(),
             on_call: OnCall::default(),
@@ -569,7 +569,6 @@ impl Engine {
             alerts: flush.alerts.len(),
             resolved,
             held: false,
-            overdue: false,
         };
         submission.flush_id = cx.state.groups.begin_flush(in_progress);
         for integration in due {
@@ -617,7 +616,7 @@ impl Engine {
         let rounds = process.next_rounds.map(|at| now.instant + at.since(now.wall));
         self.storage.schedule_mut().set_next_rounds(rounds);
         let retention = self.settings.data_retention;
-        self.nflog = NotificationLog::new(Log::new(retention), retention);
+        self.nflog = NotificationLog::new(Log::default(), retention);
         self.nflog.set_known_config(KnownConfig::new(self.state.config().outline.clone()), false);
         let mut entries = restart.saved.nflog.clone();
         self.records = OnCallStore::extract(&mut entries, self.settings.data_retention);

@@ -761,7 +761,40 @@ pub(super) fn integration_data(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nflog::Reason;
+    use crate::{
+        delivery::tests::plan,
+        nflog::{Log, Reason},
+    };
+
+    const HOUR: Duration = Duration::from_secs(3600);
+
+    fn at(secs: i64) -> Timestamp {
+        Timestamp::from_parts(secs, 0)
+    }
+
+    #[test]
+    fn an_entry_expires_after_the_shorter_of_two_repeat_intervals_and_the_retention() {
+        let log = NotificationLog::new(Log::default(), HOUR);
+        for (repeat_interval, life) in [(HOUR, HOUR), (HOUR / 8, HOUR / 4)] {
+            assert_eq!(log.life(&Plan { repeat_interval, ..plan() }), life);
+        }
+    }
+
+    #[test]
+    fn an_expired_record_of_a_peer_is_refused_and_a_saved_one_kept_until_the_sweep() {
+        let key = plan().log_key;
+        let mut log = NotificationLog::new(Log::default(), HOUR);
+        let old = Entry::new(at(1), at(50), [2, 1, 2].into(), Vec::new(), BTreeMap::new());
+        assert_eq!(*old.firing, [1, 2]);
+        assert!(!log.merge(at(51), &key, Notified::decode(old.clone())).has_won);
+        assert!(log.merge(at(50), &key, Notified::decode(old.clone())).has_won);
+        assert!(!log.merge(at(50), &key, Notified::decode(old.clone())).has_won);
+        log.restore([(Key { receiver: "other".into(), ..key }, old)].into(), false);
+        for (now, entries) in [(49, 2), (50, 0)] {
+            log.sweep(at(now), None, usize::MAX, |_| false, |_| true);
+            assert_eq!(log.entries().len(), entries);
+        }
+    }
 
     #[test]
     fn a_first_notification_starts_with_empty_data() {

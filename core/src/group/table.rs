@@ -38,7 +38,6 @@ pub struct Groups {
     flush_ids: Counter,
     /// No group flushes before this.
     start_at: Instant,
-    delay_until: Instant,
     /// The last time that [`pace`](Self::pace) returned for each large group.
     paced: BTreeMap<GroupId, Instant>,
     /// A reusable buffer for the packed labels of a lookup.
@@ -59,13 +58,12 @@ pub enum Placed {
 impl Groups {
     /// Creates an empty table whose groups do not flush before `start_at`.
     pub fn new(start_at: Instant) -> Self {
-        Self { start_at, delay_until: start_at, ..Self::default() }
+        Self { start_at, ..Self::default() }
     }
 
     /// Creates an empty table with the same start delay as this one.
     pub fn emptied(&self) -> Self {
-        let Self { start_at, delay_until, .. } = *self;
-        Self { start_at, delay_until, ..Self::default() }
+        Self::new(self.start_at)
     }
 
     /// Reserves capacity for `count` groups in the indexes of an empty table.
@@ -122,17 +120,6 @@ impl Groups {
         }
     }
 
-    /// Lets the groups flush from `at` on, after a wait for the cluster. The start delay still
-    /// applies.
-    pub fn open(&mut self, at: Instant) {
-        self.start_at = at.max(self.delay_until);
-    }
-
-    /// Makes every group wait until [`open`](Self::open).
-    pub fn close(&mut self) {
-        self.start_at = Instant::from_nanos(u64::MAX);
-    }
-
     /// Keeps the resolved alerts of a flush in their group, if the flush is still in progress.
     pub(crate) fn keep_resolved(&mut self, id: FlushId, reason: KeepResolved) {
         if let Some(flush) = self.in_progress.get_mut(&id) {
@@ -179,16 +166,27 @@ impl Groups {
 
     /// Takes the next group whose tick is due, with the tick's instant, and arms its next tick. An
     /// [extra flush](Self::schedule_flush) between two ticks does not move the next one.
-    ///
-    /// A group with a flush in progress is skipped: its tick is kept and comes due when
-    /// [`settle`](Self::settle) ends the flush.
+    /// The group may have a flush in progress.
     pub fn pop_due(&mut self, now: Instant, tree: &Tree) -> Option<(GroupId, Instant)> {
-        self.pop(now, tree, true)
-    }
-
-    /// Like [`pop_due`](Self::pop_due), also for a group whose flush is still in progress.
-    pub(crate) fn pop_tick(&mut self, now: Instant, tree: &Tree) -> Option<(GroupId, Instant)> {
-        self.pop(now, tree, false)
+        if now < self.start_at {
+            return None;
+        }
+        let (tick, id) = self.timers.pop_due(now)?;
+        let group = self.table.get_mut(id.0).expect("timers are cleared with their group");
+        // The interval counts from the tick itself, so that delays do not accumulate and a repeat
+        // at a multiple of the interval does not come one tick early. Missed ticks are skipped.
+        group.flushes += 1;
+        // A flush that waited for the start delay counts from the end of that delay.
+        let tick = tick.max(self.start_at);
+        if tick < group.next_flush {
+            self.timers.set(id, group.next_flush);
+            return Some((id, tick));
+        }
+        let interval = tree.route(group.route).group_interval;
+        let next = tick + interval;
+        group.next_flush = if next > now { next } else { now + interval };
+        self.timers.set(id, group.next_flush);
+        Some((id, tick))
     }
 
     /// Returns the end of the start delay, before which no group flushes.
@@ -204,36 +202,6 @@ impl Groups {
     /// Returns whether a group will flush again.
     pub(crate) fn has_timer(&self, id: GroupId) -> bool {
         self.timers.get(id).is_some()
-    }
-
-    fn pop(&mut self, now: Instant, tree: &Tree, skips_busy: bool) -> Option<(GroupId, Instant)> {
-        if now < self.start_at {
-            return None;
-        }
-        while let Some((tick, id)) = self.timers.pop_due(now) {
-            let group = self.table.get_mut(id.0).expect("timers are cleared with their group");
-            if let Some(flush_id) = group.flight.filter(|_| skips_busy) {
-                self.in_progress.get_mut(&flush_id).expect("the group's flush exists").overdue =
-                    true;
-                continue;
-            }
-            // The interval counts from the tick itself, so that delays do not accumulate and a
-            // repeat at a multiple of the interval does not come one tick early. Missed ticks are
-            // skipped.
-            group.flushes += 1;
-            // A flush that waited for the start delay counts from the end of that delay.
-            let tick = tick.max(self.start_at);
-            if tick < group.next_flush {
-                self.timers.set(id, group.next_flush);
-                return Some((id, tick));
-            }
-            let interval = tree.route(group.route).group_interval;
-            let next = tick + interval;
-            group.next_flush = if next > now { next } else { now + interval };
-            self.timers.set(id, group.next_flush);
-            return Some((id, tick));
-        }
-        None
     }
 
     /// Schedules a flush at `at`, in addition to the group's ticks, unless it is in its
@@ -348,7 +316,6 @@ impl Groups {
     /// [`settle`](Self::settle).
     pub fn delivered(
         &mut self,
-        now: Instant,
         id: FlushId,
         error: Option<DeliveryError>,
         alerts: &Store,
@@ -363,12 +330,12 @@ impl Groups {
         if let Some(group) = self.table.get_mut(flush.group.0) {
             group.flight = None;
         }
-        Some(self.settle(now, flush, alerts))
+        Some(self.settle(flush, alerts))
     }
 
     /// Ends a flush. After a success, the resolved alerts that were not posted again leave the
-    /// group, and an empty group is removed. A tick that fell due meanwhile is due now.
-    pub fn settle(&mut self, now: Instant, flush: FlushInProgress, alerts: &Store) -> FlushResult {
+    /// group, and an empty group is removed.
+    pub fn settle(&mut self, flush: FlushInProgress, alerts: &Store) -> FlushResult {
         let mut left: Vec<AlertId> = flush.leaving(alerts).collect();
         let group = self.table.get_mut(flush.group.0).expect("a flushing group exists");
         if !left.is_empty() {
@@ -376,11 +343,7 @@ impl Groups {
             left.retain(|id| group.members.binary_search(id).is_ok());
             Arc::make_mut(&mut group.members).retain(|id| left.binary_search(id).is_err());
         }
-        let gone = group.members.is_empty();
-        if flush.overdue && !gone {
-            self.timers.set(flush.group, now);
-        }
-        let gone = if gone { Some(self.remove(flush.group)) } else { None };
+        let gone = if group.members.is_empty() { Some(self.remove(flush.group)) } else { None };
         FlushResult { flight: flush, left, gone }
     }
 

@@ -1,7 +1,6 @@
 //! Log entries, and the rules for writing, merging and expiring them.
 
 use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
-use core::time::Duration;
 
 pub use campana_integrations::nflog::{Key, Value};
 use once_cell::race::OnceBox;
@@ -66,7 +65,6 @@ impl Entry {
 /// A node's notification log: the latest entry for each key. Clones are cheap (copy-on-write).
 #[derive(Clone, Debug, Default)]
 pub struct Log {
-    retention: Duration,
     entries: Sorted<Key, Slot>,
     names: Names,
 }
@@ -81,7 +79,7 @@ pub(crate) fn keys_of<'a, V: Clone>(
     table.iter_from(&first).map(|it| it.0).take_while(move |it| it.group_key == first.group_key)
 }
 
-/// An entry, and its encoded form once a library user has asked for it.
+/// An entry, and its encoded form once a reader has asked for it.
 #[derive(Debug)]
 struct Slot {
     entry: Notified,
@@ -112,47 +110,8 @@ struct Names {
 }
 
 impl Log {
-    /// Creates an empty log that keeps entries for at most `retention`.
-    pub fn new(retention: Duration) -> Self {
-        Self { retention, ..Self::default() }
-    }
-
-    /// Records a notification that was just sent. Both hash lists are ascending.
-    ///
-    /// The entry expires after `expiry_hint` if that is non-zero and shorter than the retention,
-    /// else after the retention. Returns false, and writes nothing, if the stored entry is later
-    /// than `now`: the entry of a peer with a faster clock takes precedence.
-    pub fn record(
-        &mut self,
-        now: Timestamp,
-        key: Key,
-        firing: Arc<[u64]>,
-        resolved: Arc<[u64]>,
-        receiver_data: BTreeMap<String, Value>,
-        expiry_hint: Duration,
-    ) -> bool {
-        debug_assert!(firing.is_sorted() && resolved.is_sorted(), "hash lists are ascending");
-        let ttl =
-            if expiry_hint.is_zero() { self.retention } else { expiry_hint.min(self.retention) };
-        let entry =
-            Entry { timestamp: now, expires_at: now + ttl, firing, resolved, receiver_data };
-        self.put_if(key, Notified::decode(entry), |_, old| old.timestamp <= now)
-    }
-
-    /// Merges a peer's entry if it has not expired and wins over the stored one.
-    ///
-    /// Returns whether the log changed, that is, whether the entry should be relayed. Merging is
-    /// commutative, associative and idempotent.
-    pub fn merge(&mut self, now: Timestamp, key: Key, entry: Entry) -> bool {
-        entry.expires_at >= now && self.put(key, Notified::decode(entry))
-    }
-
-    /// Loads saved entries, including expired ones: the next sweep drops those.
-    pub fn restore(&mut self, saved: Vec<(Key, Entry)>) {
-        self.load(saved, |_, entry| Some(Notified::decode(entry)));
-    }
-
-    /// As [`restore`](Self::restore), for the entries that `decode` returns.
+    /// Loads the saved entries that `decode` returns, including expired ones: the next sweep drops
+    /// those.
     pub(crate) fn load(
         &mut self,
         saved: Vec<(Key, Entry)>,
@@ -213,25 +172,6 @@ impl Log {
         self.all().filter(is_changed).map(|(key, entry)| (key.clone(), entry.clone())).collect()
     }
 
-    /// Removes expired entries and returns their number.
-    pub fn sweep(&mut self, now: Timestamp) -> usize {
-        let before = self.entries.len();
-        self.sweep_some(now, None, usize::MAX, |_, _| false);
-        before - self.entries.len()
-    }
-
-    /// Like [`sweep`](Self::sweep), but visits about `count` entries after a key and spares those
-    /// that `is_kept` accepts. Returns the key to resume after, or `None` at the end.
-    pub fn sweep_some(
-        &mut self,
-        now: Timestamp,
-        after: Option<&Key>,
-        count: usize,
-        is_kept: impl Fn(&Key, &Entry) -> bool,
-    ) -> Option<Key> {
-        self.retain_some(after, count, |key, it| it.expires_at > now || is_kept(key, &it.encode()))
-    }
-
     /// Keeps the entries that `stays` accepts, among about `count` after a key.
     pub(crate) fn retain_some(
         &mut self,
@@ -252,19 +192,11 @@ impl Log {
         self.entries.is_empty()
     }
 
-    /// Stores an entry if it wins over the stored one, and returns whether it did.
-    pub(crate) fn put(&mut self, key: Key, entry: Notified) -> bool {
-        self.put_if(key, entry, Notified::wins_over)
-    }
-
-    fn put_if(
-        &mut self,
-        mut key: Key,
-        entry: Notified,
-        wins: impl FnOnce(&Notified, &Notified) -> bool,
-    ) -> bool {
+    /// Stores an entry if it wins over the stored one, and returns whether it did. That is
+    /// commutative, associative and idempotent.
+    pub(crate) fn put(&mut self, mut key: Key, entry: Notified) -> bool {
         self.names.share(&mut key);
-        self.entries.put(key, Slot::new(entry), |new, old| wins(&new.entry, &old.entry))
+        self.entries.put(key, Slot::new(entry), |new, old| new.entry.wins_over(&old.entry))
     }
 }
 
@@ -277,13 +209,11 @@ impl Names {
 
 #[cfg(test)]
 mod tests {
-    use alloc::{string::ToString as _, vec};
+    use alloc::string::ToString as _;
 
     use proptest::prelude::*;
 
     use super::*;
-
-    const HOUR: Duration = Duration::from_secs(3600);
 
     fn key(receiver: &str) -> Key {
         Key {
@@ -298,46 +228,9 @@ mod tests {
         Timestamp::from_parts(secs, 0)
     }
 
-    fn write(log: &mut Log, now: Timestamp, hint: Duration) -> bool {
-        log.record(now, key("r"), [1].into(), [].into(), BTreeMap::new(), hint)
-    }
-
     #[test]
     fn keys_print_as_peers_write_them() {
         assert_eq!(key("team x").to_string(), "{}:{a=\"b\"}:team x/webhook/2");
-    }
-
-    #[test]
-    fn a_record_expires_after_the_shorter_of_hint_and_retention() {
-        for (hint, ttl) in [(Duration::ZERO, 3600), (HOUR * 2, 3600), (HOUR / 4, 900)] {
-            let mut log = Log::new(HOUR);
-            assert!(write(&mut log, at(100), hint));
-            assert_eq!(log.get(&key("r")).expect("written").expires_at, at(100 + ttl));
-            assert_eq!(log.sweep(at(99 + ttl)), 0);
-            assert_eq!(log.sweep(at(100 + ttl)), 1);
-            assert!(log.is_empty());
-        }
-    }
-
-    #[test]
-    fn a_record_from_the_future_stays() {
-        let mut log = Log::new(HOUR);
-        assert!(write(&mut log, at(100), HOUR));
-        assert!(!write(&mut log, at(99), HOUR));
-        assert!(write(&mut log, at(100), HOUR / 2), "the same instant is written again");
-        assert_eq!(log.get(&key("r")).expect("written").expires_at, at(1900));
-    }
-
-    #[test]
-    fn an_expired_record_of_a_peer_is_refused_and_a_saved_one_kept_until_the_sweep() {
-        let mut log = Log::new(HOUR);
-        let old = Entry::new(at(1), at(50), vec![2, 1, 2], vec![], BTreeMap::new());
-        assert_eq!(*old.firing, [1, 2]);
-        assert!(!log.merge(at(51), key("r"), old.clone()));
-        assert!(log.merge(at(50), key("r"), old.clone()));
-        assert!(!log.merge(at(50), key("r"), old.clone()));
-        log.restore(vec![(key("s"), old)]);
-        assert_eq!((log.len(), log.sweep(at(51)), log.iter().count()), (2, 2, 0));
     }
 
     fn value() -> impl Strategy<Value = Value> {
@@ -357,9 +250,9 @@ mod tests {
     }
 
     fn merged(records: impl IntoIterator<Item = (Key, Entry)>) -> Vec<(Key, Entry)> {
-        let mut log = Log::new(HOUR);
+        let mut log = Log::default();
         for (key, entry) in records {
-            log.merge(at(5), key, entry);
+            log.put(key, Notified::decode(entry));
         }
         log.iter().map(|(key, entry)| (key.clone(), entry.clone())).collect()
     }

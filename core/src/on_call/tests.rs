@@ -36,8 +36,8 @@ fn store(count: usize) -> Store {
         batch.push_labels(&labels, &Labels::empty(), "", (None, None));
     }
     for posted in batch.iter() {
-        let times = alert::times(None, None, HOUR, at(0)).expect("valid");
-        store.upsert_found(None, &posted, times, at(0)).expect("there is no limit");
+        let times = alert::AlertTimes::new(None, None, HOUR, at(0)).expect("valid");
+        store.post(None, &posted, times, at(0)).expect("there is no limit");
     }
     store
 }

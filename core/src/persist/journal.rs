@@ -526,11 +526,6 @@ impl Journal {
         }
     }
 
-    /// Returns whether nothing is pending or in flight.
-    pub fn is_idle(&self) -> bool {
-        self.is_clean() && self.in_flight.is_none()
-    }
-
     /// Returns when the next write is due or the append in flight times out.
     pub fn deadline(&self) -> Option<Deadline> {
         if !self.is_healthy() {

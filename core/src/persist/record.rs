@@ -193,18 +193,4 @@ impl Record<'_> {
         let buffer = core::mem::take(out);
         *out = postcard::to_extend(self, buffer).expect("plain data encodes");
     }
-
-    /// Decodes concatenated records, as [`encode`](Self::encode) writes them.
-    ///
-    /// # Errors
-    /// The bytes are not valid records.
-    pub fn decode_all(mut bytes: &[u8]) -> Result<Vec<Record<'static>>, postcard::Error> {
-        let mut records = Vec::new();
-        while !bytes.is_empty() {
-            let (record, rest) = postcard::take_from_bytes::<Record<'static>>(bytes)?;
-            records.push(record);
-            bytes = rest;
-        }
-        Ok(records)
-    }
 }

@@ -403,7 +403,7 @@ proptest! {
         recover(vec![found(FIRST, &file)], repair).ok();
         recover(vec![found(CHECKPOINT_FILE, &bytes)], repair).ok();
         recover(vec![found("nflog", &bytes), found("silences", &bytes)], repair).ok();
-        Record::decode_all(&bytes).ok();
+        record::AnyRecord::take(&bytes).ok();
     }
 
     #[test]

@@ -7,7 +7,7 @@ use thiserror::Error;
 use uuid::Uuid;
 
 use super::{
-    Counts, Draft, Id, Silence, State, Table,
+    Draft, Id, Silence, State, Table,
     clocks::{self, Edits},
     size::wire_size,
     tiers::Compaction,
@@ -161,11 +161,6 @@ impl Silences {
         self.table.clone()
     }
 
-    /// Counts the silences in each state.
-    pub fn counts(&self, now: Timestamp) -> Counts {
-        self.table.counts(now)
-    }
-
     /// Returns when a silence may be garbage collected: `retention` after its end.
     pub fn expires_at(&self, silence: &Silence) -> Timestamp {
         silence.ends_at + self.retention
@@ -304,12 +299,8 @@ impl Silences {
         Arc::make_mut(&mut self.table).put(now, fresh.into_values().map(Arc::new));
     }
 
-    /// Removes the silences that are past their retention and returns their number.
-    pub fn sweep(&mut self, now: Timestamp) -> usize {
-        self.sweep_some(now, 0..self.slots())
-    }
-
-    /// As [`sweep`](Self::sweep), among the silences in these slots of the table.
+    /// Removes the silences in these slots of the table that are past their retention, and returns
+    /// their number.
     pub fn sweep_some(&mut self, now: Timestamp, slots: Range<u32>) -> usize {
         let retention = self.retention;
         let gone = |silence: &Silence| silence.ends_at + retention <= now;

@@ -11,6 +11,10 @@ use crate::{
     time::Stamp,
 };
 
+fn sweep_all(silences: &mut Silences, now: Timestamp) -> usize {
+    silences.sweep_some(now, 0..silences.slots())
+}
+
 const RETENTION: Duration = Duration::from_secs(1000);
 
 fn at(secs: i64) -> Timestamp {
@@ -71,7 +75,7 @@ fn a_new_silence_starts_no_earlier_than_now() {
     assert_eq!(silenced(&s, "1", at(130)).len(), 4);
     assert_eq!(silenced(&s, "2", at(130)).len(), 0);
     assert_eq!(silenced(&s, "1", at(200)).len(), 0);
-    assert_eq!(s.counts(at(129)), Counts { active: 3, pending: 1, expired: 0 });
+    assert_eq!(s.table().counts(at(129)), Counts { active: 3, pending: 1, expired: 0 });
     assert!(silenced(&s, "1", at(130)).is_sorted());
 }
 
@@ -239,8 +243,8 @@ fn the_sweep_removes_after_the_retention_and_slots_are_reused() {
         s.set(at(100), draft(None, value, 0, ends), uuid(n)).expect("made");
     }
     let before = s.table();
-    assert_eq!(s.sweep(at(1199)), 0);
-    assert_eq!(s.sweep(at(1200)), 20);
+    assert_eq!(sweep_all(&mut s, at(1199)), 0);
+    assert_eq!(sweep_all(&mut s, at(1200)), 20);
     assert_eq!((s.table().len(), before.len()), (20, 40));
     s.set(at(1200), draft(None, "new", 0, 5000), uuid(99)).expect("made");
     assert_eq!(silenced(&s, "odd", at(1200)).len(), 20);
@@ -257,7 +261,7 @@ fn an_expired_silence_keeps_only_the_text_of_its_expressions() {
         s.table().iter().flat_map(|it| &it.matcher_sets).flatten().any(Matcher::has_large_regex)
     };
     assert!(is_compiled(&s));
-    assert_eq!((s.sweep(at(300)), is_compiled(&s)), (0, false));
+    assert_eq!((sweep_all(&mut s, at(300)), is_compiled(&s)), (0, false));
     assert_eq!(silenced(&s, "host-017", at(150)).len(), 1);
 }
 
@@ -323,7 +327,7 @@ fn new_matchers_for_a_known_id_are_found_and_compacted_by_the_sweep() {
     }
     assert_eq!(silenced(&s, "39", at(100)).len(), 1);
     assert_eq!(silenced(&s, "38", at(100)).len(), 0);
-    assert_eq!(s.sweep(at(100)), 0);
+    assert_eq!(sweep_all(&mut s, at(100)), 0);
     assert_eq!(silenced(&s, "39", at(100)).len(), 1);
 }
 
@@ -345,10 +349,11 @@ fn thousands_of_silences_are_found_during_compaction() {
     }
     assert!(most <= 8, "{most} indexes per lookup");
     // Three quarters are garbage collected, and the index drops them a little later.
-    assert_eq!(s.sweep(at(1200)), 30_000);
+    assert_eq!(sweep_all(&mut s, at(1200)), 30_000);
     assert!(s.table().is_mostly_stale());
-    let sweeps =
-        (0..).take_while(|_| s.sweep(at(1200)) == 0 && s.table().is_mostly_stale()).count();
+    let sweeps = (0..)
+        .take_while(|_| sweep_all(&mut s, at(1200)) == 0 && s.table().is_mostly_stale())
+        .count();
     assert!((100..200).contains(&sweeps), "after {sweeps} sweeps");
     for n in (0..count).step_by(997) {
         let found = silenced(&s, &n.to_string(), at(1200)).len();
@@ -414,11 +419,11 @@ fn ended_silences_leave_the_index_and_return_if_the_clock_is_set_back() {
     assert!(!s.table().is_mostly_stale());
     s.on_ended(at(200), &ids[1]);
     assert!(s.table().is_mostly_stale());
-    s.sweep(at(200));
-    s.sweep(at(200));
+    sweep_all(&mut s, at(200));
+    sweep_all(&mut s, at(200));
     assert_eq!(s.table().indexes(), 0);
     assert_eq!(silenced(&s, "1", at(100)), ids[1..]);
-    s.sweep(at(100));
+    sweep_all(&mut s, at(100));
     assert!(!s.table().is_before_horizon(at(100)));
     assert_eq!(silenced(&s, "1", at(100)), ids[1..]);
 }
@@ -483,7 +488,7 @@ proptest! {
         let mut s = merged(writes);
         let reader = s.table();
         let frozen = content(&s);
-        s.sweep(at(sweep));
+        sweep_all(&mut s, at(sweep));
         for silence in more {
             s.merge(at(5), silence);
         }
@@ -512,7 +517,7 @@ proptest! {
             // The clock mostly advances.
             let now = at(if choice % 4 == 0 { now } else { step / 8 });
             match action {
-                0 => _ = s.sweep(if choice < 8 { at(1008) } else { now }),
+                0 => _ = sweep_all(&mut s, if choice < 8 { at(1008) } else { now }),
                 1 => s.on_ended(now, &silence.id),
                 _ => _ = s.merge(now, silence),
             }

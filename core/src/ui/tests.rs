@@ -63,9 +63,15 @@ fn render(view: &View, path: &str, query: &str) -> String {
         .filter_map(|pair| pair.split_once('='))
         .map(|(name, value)| (String::from(name), String::from(value)))
         .collect();
+    render_at(view, view.at.wall, path, &pairs).body
+}
+
+fn render_at(view: &View, now: Timestamp, path: &str, pairs: &[(String, String)]) -> Rendered {
     let build = Build::this();
     let about = About { prefix: "", mode: Mode::Fallback, build: &build };
-    Page::find(path, &pairs).expect("there is such a page").render(about, view, view.at.wall).body
+    let page = Page::find(path, pairs).expect("there is such a page");
+    let history = StoredHistory::new(Vec::new(), false);
+    page.render_for(HttpInputs::default(), about, view, now, RenderInputs::default(), &history)
 }
 
 fn silence(id: &str, matchers: &[(&str, Op, &str)]) -> Silence {
@@ -299,9 +305,7 @@ fn control_characters_in_a_matcher_survive_the_form() {
     let pairs: Vec<(String, String)> =
         query.iter().map(|(name, value)| (String::from(*name), String::from(*value))).collect();
     let view = view(&[(&[("alertname", "A"), ("path", odd)], "x")], Vec::new());
-    let build = Build::this();
-    let about = About { prefix: "", mode: Mode::Fallback, build: &build };
-    let page = Page::find("/silences/preview", &pairs).expect("there").render(about, &view, NOW);
+    let page = render_at(&view, NOW, "/silences/preview", &pairs);
     assert!(page.body.contains("Silences 1 alert now"), "{}", page.body);
     assert!(page.body.contains("a\\r\\nb\\u0001\\&quot;\\\\"), "{}", page.body);
     // A removed matcher disappears, and a label of the alert can be added as a matcher.

@@ -219,11 +219,6 @@ impl ListedGroups {
 }
 
 impl View {
-    /// Returns whether an alert exists and is not resolved.
-    pub fn is_firing(&self, id: AlertId, now: Timestamp) -> bool {
-        self.alerts.get(id.0).is_some_and(|entry| !entry.alert.is_resolved(now))
-    }
-
     /// Returns whether an alert exists and can inhibit others.
     pub(super) fn can_inhibit(&self, id: AlertId, now: Timestamp) -> bool {
         self.alerts.get(id.0).is_some_and(|entry| entry.can_inhibit(now, self.warm_up_ends))

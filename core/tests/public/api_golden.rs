@@ -15,7 +15,7 @@ use std::{
 };
 
 use campana_core::{
-    alert::{Mark, RouteLists, Store, Upserted, times},
+    alert::{AlertTimes, Mark, RouteLists, Store},
     api::{Admit, Head, Next, QueryContext, Response, Site},
     cli::{ExternalUrl, Settings},
     config::{LoadOptions, Origin, load},
@@ -159,9 +159,10 @@ fn view_of(alerts: &str) -> View {
     let mut lists = RouteLists::default();
     for posted in batch.iter() {
         assert_eq!(posted.invalid, None);
-        let times = times(posted.starts_at, posted.ends_at, config.resolve_timeout, WALL);
+        let times = AlertTimes::new(posted.starts_at, posted.ends_at, config.resolve_timeout, WALL);
         let times = times.expect("times in order");
-        let Ok(Upserted::New(id)) = alerts.upsert(&posted, times, WALL) else { panic!("new") };
+        let id = alerts.post(None, &posted, times, WALL).expect("there is no limit").id;
+        assert_eq!(id.0 as usize + 1, alerts.len(), "the alert is new");
         let entry = alerts.get_mut(id).expect("stored");
         let mut routes = Vec::new();
         config.tree.matches(&entry.alert.labels, &mut routes);

@@ -2,7 +2,7 @@
 //! leave. They must load completely or be rejected, never load in part.
 #![no_main]
 
-use campana_core::persist::{CHECKPOINT_FILE, DataFile, Record, decode, recover};
+use campana_core::persist::{CHECKPOINT_FILE, DataFile, decode, recover};
 use libfuzzer_sys::fuzz_target;
 use xxhash_rust::xxh64::xxh64;
 
@@ -10,7 +10,6 @@ fuzz_target!(|parts: (Vec<Vec<u8>>, bool)| {
     let (blocks, repair) = parts;
     let mut journal = header();
     for records in &blocks {
-        let _ = Record::decode_all(records);
         block(&mut journal, records);
     }
     let found = |name: &str, bytes: Vec<u8>| DataFile { name: name.to_owned(), bytes };

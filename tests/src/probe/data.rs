@@ -127,7 +127,8 @@ fn problem(alert: &Alert, mode: Mode) -> Option<String> {
         return Some("start time missing".into());
     }
     let times = (Some(alert.starts_at), Some(alert.ends_at));
-    if let Err(error) = alert::times(times.0, times.1, Default::default(), Timestamp::MAX) {
+    if let Err(error) = alert::AlertTimes::new(times.0, times.1, Default::default(), Timestamp::MAX)
+    {
         return Some(error.into());
     }
     // Empty labels are dropped on ingestion, so give them a value to have them validated too.

@@ -279,7 +279,7 @@ impl Notifier {
         // The flush ends a second time, as if it had delivered just these resolutions.
         let flush = FlushInProgress { errors: Vec::new(), held: false, resolved, ..result.flight };
         FlushResult { left: result.left, gone: result.gone, .. } =
-            cx.state.groups.settle(now.instant, flush, cx.state.alerts);
+            cx.state.groups.settle(flush, cx.state.alerts);
         let hashes_of =
             |ids: &[AlertId]| sorted(ids.iter().map(|id| cx.state.alert(*id).nflog_hash).collect());
         let left = hashes_of(&result.left);

@@ -18,7 +18,7 @@ use crate::{
 impl State {
     /// Takes the next group whose flush is due, with the time at which it became due.
     pub(in crate::engine) fn pop_due(&mut self, now: Instant) -> Option<(GroupId, Instant)> {
-        self.groups.pop_tick(now, &self.config.tree)
+        self.groups.pop_due(now, &self.config.tree)
     }
 
     /// Flushes the groups of the selected receivers now.

@@ -57,7 +57,7 @@ fn state() -> State {
 
 fn log() -> NotificationLog {
     let retention = Duration::from_secs(60);
-    NotificationLog::new(Log::new(retention), retention)
+    NotificationLog::new(Log::default(), retention)
 }
 
 fn drain(fx: &mut Effects) -> Vec<Output> {

@@ -221,12 +221,15 @@ receivers: [{name: a, log_configs: [{send_resolved: true}]}]";
     }
     let sent = kinds(&history(&rig)).iter().filter(|kind| **kind == "notification").count();
     assert_eq!(sent, 7);
-    let files = rig.world.records.clone().into_iter().collect();
-    let inputs = crate::ui::RenderInputs { remembers: true, files, ..Default::default() };
+    let files = rig.world.records.clone().into_iter().map(persist::LazyFile::in_memory);
+    let stored = crate::history::StoredHistory::new(files.collect(), false);
+    let inputs = crate::ui::RenderInputs { remembers: true, ..Default::default() };
     let build = crate::metrics::Build::this();
     let about = crate::ui::About { prefix: "", mode: Default::default(), build: &build };
     let page = crate::ui::Page::find("/history", &[]).expect("a page");
-    let page = page.render_with(about, &rig.engine.view(), rig.now.wall, inputs).body;
+    let page = page
+        .render_for(Default::default(), about, &rig.engine.view(), rig.now.wall, inputs, &stored)
+        .body;
     for part in [
         "<dt>Notifications</dt><dd>7</dd>",
         "<dt>Alerts</dt><dd>7</dd>",

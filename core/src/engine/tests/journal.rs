@@ -72,7 +72,7 @@ fn a_batch_of_silences_is_acknowledged_together_with_one_result_each() {
     let [Ok(same), Ok(d)] = &*second else { panic!("{second:?}") };
     assert!(same == a && d != a);
 
-    let states = |rig: &Rig| rig.engine.state.silences().counts(rig.now.wall);
+    let states = |rig: &Rig| rig.engine.state.silences().table().counts(rig.now.wall);
     let before = states(&rig);
     assert_eq!((before.active, before.expired), (2, 1));
     let mut rig = crash(rig, CONFIG, 2000);
@@ -208,7 +208,7 @@ fn a_failed_disk_fails_acknowledgements_but_not_notifications() {
     assert!(text.contains("was applied") && text.contains("no space left"), "{text}");
     silence(&mut rig, "C");
     assert!(matches!(rig.world.replies.last(), Some(Err(RequestError::NotDurable(_)))), "at once");
-    assert_eq!(rig.engine.state.silences().counts(rig.now.wall).active, 2);
+    assert_eq!(rig.engine.state.silences().table().counts(rig.now.wall).active, 2);
     rig.until(3000);
     assert_eq!(rig.sent_at(), [2000], "notifications continue");
     let failures = |seen: &Seen| {
@@ -222,7 +222,7 @@ fn a_failed_disk_fails_acknowledgements_but_not_notifications() {
     silence(&mut rig, "D");
     assert!(matches!(rig.world.replies.last(), Some(Ok(Response::SilenceStored(_)))));
     let rig = crash(rig, CONFIG, 16_000);
-    assert_eq!(rig.engine.state.silences().counts(rig.now.wall).active, 3);
+    assert_eq!(rig.engine.state.silences().table().counts(rig.now.wall).active, 3);
     assert_eq!(rig.engine.nflog().len(), 1);
 }
 

@@ -53,7 +53,7 @@ fn an_alert_is_resent_if_a_peer_resolved_it_at_the_same_instant() {
     let (key, mut theirs) = (key.clone(), ours.clone());
     theirs.expires_at = at(20_000).wall;
     core::mem::swap(&mut theirs.firing, &mut theirs.resolved);
-    let mut peer = NotificationLog::new(Log::new(Duration::from_secs(60)), Duration::from_secs(60));
+    let mut peer = NotificationLog::new(Log::default(), Duration::from_secs(60));
     peer.merge(rig.now.wall, &key, theirs.clone());
     assert_eq!(
         peer.merge(rig.now.wall, &key, ours.clone()),

@@ -80,9 +80,8 @@ fn an_expired_log_entry_is_kept_while_its_group_exists() {
     let (key, entry) = rig.engine.nflog().iter().next().expect("delivered");
     let other = nflog::Key { group_key: "{}:{alertname=\"Gone\"}".into(), ..key.clone() };
     let (key, old) = (key.clone(), nflog::Entry { expires_at: at(2000).wall, ..entry.clone() });
-    let mut log = Log::new(Duration::from_secs(60));
-    log.restore(vec![(key.clone(), old.clone()), (other, old)]);
-    rig.engine.nflog = NotificationLog::new(log, Duration::from_secs(60));
+    rig.engine.nflog = NotificationLog::new(Log::default(), Duration::from_secs(60));
+    rig.engine.nflog.restore(vec![(key.clone(), old.clone()), (other, old)], false);
     let now = rig.now;
     assert_eq!(rig.engine.sweep_log(now, None, 0).map(|_| ()), None);
     let left: Vec<&nflog::Key> = rig.engine.nflog().iter().map(|(key, _)| key).collect();

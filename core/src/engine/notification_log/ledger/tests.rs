@@ -17,7 +17,7 @@ fn key() -> Key {
 /// Returns a log in which alert 1 is delivered but pending for one number, and alerts 2 and 3 have
 /// been pending since second 10.
 fn log() -> NotificationLog {
-    let mut log = NotificationLog::new(Log::new(RETENTION), RETENTION);
+    let mut log = NotificationLog::new(Log::default(), RETENTION);
     let entry = Notified::new(at(5), at(3600), [1].into(), [].into());
     log.put(at(5), &key(), entry, Change::Local);
     log.apply(at(5), &key(), Cause::Missed(&[1], "+2"));

@@ -97,8 +97,7 @@ fn a_lease_is_over_once_its_notification_is_logged() {
     assert!(!lease(None).is_over(&log));
     let hour = Duration::from_secs(3600);
     let now = Timestamp::from_nanos(7);
-    let none: Arc<[u64]> = Arc::from([]);
-    log.record(now, key.clone(), none.clone(), none, BTreeMap::new(), hour);
+    log.put(key.clone(), Notified::empty(now, now + hour));
     assert!(lease(None).is_over(&log) && lease(Some(6)).is_over(&log));
     assert!(!lease(Some(7)).is_over(&log));
 
@@ -107,6 +106,7 @@ fn a_lease_is_over_once_its_notification_is_logged() {
     let lineage = nflog::notified::lineage(nflog::notified::NEVER_NOTIFIED, &[]);
     put_numbers(&mut data, LINEAGE, lineage.into_iter().map(number));
     let mut log = nflog::Log::default();
-    log.record(now, key.clone(), Arc::from([]), Arc::from([]), data, hour);
+    let entry = nflog::Entry::new(now, now + hour, Vec::new(), Vec::new(), data);
+    log.put(key.clone(), Notified::decode(entry));
     assert!(!lease(None).is_over(&log));
 }
