@@ -158,8 +158,7 @@ mod tests {
         use Decision::{Notify, Skip};
         let not_due = Skip(SkipReason::RepeatNotDue { due_at: at(3600) });
         let none = None::<Notified>;
-        let unconfirmed =
-            |firing, resolved| Some(entry(firing, resolved).with_unconfirmed(at(0), &[2]));
+        let unconfirmed = |firing| Some(entry(firing, &[]).with_unconfirmed(at(0), &[2]));
         type Row<'a> = (&'a Option<Notified>, &'a [u64], &'a [u64], bool, i64, Decision);
         #[rustfmt::skip]
         let rows: &[Row<'_>] = &[
@@ -178,8 +177,8 @@ mod tests {
             (&Some(entry(&[1], &[])), &[1], &[2], true, 0, not_due),
             (&Some(entry(&[1], &[])), &[], &[2], true, 0, Skip(SkipReason::AlreadyResolved)),
             // It may have been.
-            (&unconfirmed(&[1], &[]), &[1], &[2], true, 0, Notify(Reason::SomeAlertsResolved)),
-            (&unconfirmed(&[], &[]), &[], &[2], true, 0, Notify(Reason::AllAlertsResolved)),
+            (&unconfirmed(&[1]), &[1], &[2], true, 0, Notify(Reason::SomeAlertsResolved)),
+            (&unconfirmed(&[]), &[], &[2], true, 0, Notify(Reason::AllAlertsResolved)),
         ];
         for (i, &(entry, firing, resolved, send_resolved, tick, want)) in rows.iter().enumerate() {
             let got = compare(entry.as_ref(), firing, resolved, send_resolved, at(tick), HOUR);
@@ -212,7 +211,8 @@ mod tests {
             known in hashes(), resolved in hashes(), mut firing in hashes(), send in any::<bool>(),
         ) {
             firing.push(99);
-            let decision = compare(Some(&entry(&known, &[])), &firing, &resolved, send, at(0), HOUR);
+            let logged = entry(&known, &[]);
+            let decision = compare(Some(&logged), &firing, &resolved, send, at(0), HOUR);
             let is_first = known.is_empty();
             let want = if is_first { Reason::FirstNotification } else { Reason::NewAlertsAdded };
             prop_assert_eq!(decision, Decision::Notify(want));
