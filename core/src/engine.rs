@@ -26,6 +26,7 @@ mod parts;
 mod phase;
 mod pipeline;
 pub(crate) mod recorder;
+mod regrouping;
 mod reloader;
 pub(crate) mod replication;
 mod resume;
@@ -86,7 +87,7 @@ use crate::{
 
 pub(crate) use self::{
     boot::load_config_with,
-    resume::{mark as group_mark, state as group_state},
+    state::group_timer::{mark as group_mark, state as group_state},
 };
 pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
@@ -306,18 +307,8 @@ impl Engine {
     }
 
     pub(crate) fn view(&self) -> Arc<View> {
-        let mut decision_log = self.observers.decisions().clone();
-        decision_log.outlook.pending = self.nflog.share_pending();
-        decision_log.outlook.warm_up_ends = self.state.downtime().inhibits_until(self.now);
-        decision_log.outlook.external_url = self.dispatcher.external_url().clone();
-        decision_log.outlook.records = self.records.clone();
-        decision_log.outlook.heartbeats = self.on_call.heartbeat_statuses();
-        decision_log.outlook.flushes_on_unmute = self.settings.dispatch_flush_on_unmute;
-        decision_log.outlook.is_recording =
-            self.observers.history().is_some_and(History::is_recording);
         let mut metrics = self.observers.metrics_for_readers();
         if let Some(cluster) = self.replication.cluster() {
-            decision_log.outlook.missing_peers = cluster.missing_peers();
             metrics.gossip.set_clock_offsets(cluster.clock_offsets());
         }
         Arc::new(View {
@@ -330,7 +321,10 @@ impl Engine {
             metrics,
             cluster: self.replication.cluster().map(ClusterView::new).map(Arc::new),
             nflog: self.nflog().clone(),
-            trail: decision_log,
+            pending: self.nflog.share_pending(),
+            records: self.records.clone(),
+            heartbeats: self.on_call.heartbeat_statuses(),
+            decisions: self.observers.decisions().clone(),
             health: self.observers.health().table(),
             what_if: self.observers.what_if(),
             disk: view::disk::Disk {
@@ -338,6 +332,10 @@ impl Engine {
                 saved_at: self.storage.saved_at(),
                 history: self.observers.history().map(History::size),
             },
+            is_recording: self.observers.history().is_some_and(History::is_recording),
+            external_url: self.dispatcher.external_url().clone(),
+            flushes_on_unmute: self.settings.dispatch_flush_on_unmute,
+            warm_up_ends: self.state.downtime().inhibits_until(self.now),
             at: self.now,
             started_at: self.started_at,
         })
@@ -731,8 +729,8 @@ impl Engine {
                 }
                 TimerStage::Admission => {
                     let Parts { mut cx, notifier, ids, .. } = self.parts(now);
-                    if notifier.is_following_due(now.instant) {
-                        notifier.follow(&mut cx, ids);
+                    if notifier.is_background_work_due(now.instant) {
+                        notifier.run_background_work(&mut cx, ids);
                     }
                     notifier.flush_digests(&mut cx);
                     notifier.admit(count);
@@ -918,7 +916,7 @@ impl Engine {
     /// flushes the group again.
     fn note_flushed(&mut self, now: Now, id: GroupId) {
         if let Some(group) = self.state.groups().get(id) {
-            let timer = resume::state(now, group, &self.state.config().tree);
+            let timer = group_state(now, group, &self.state.config().tree);
             self.storage.note_routine_timer(now.instant, timer);
         }
     }

@@ -75,7 +75,7 @@ pub struct FlushInProgress {
     /// The number of unfinished deliveries.
     pub pending: u32,
     /// The errors so far, one per failed integration.
-    pub errors: Vec<String>,
+    pub errors: Vec<DeliveryError>,
     /// The number of alerts in the notification.
     pub alerts: usize,
     /// The alerts that had resolved, ascending, and when each was last posted: those that are
@@ -84,9 +84,6 @@ pub struct FlushInProgress {
     /// Whether resolved alerts must stay in the group after this flush, for example because a
     /// delivery was left to a peer and is not confirmed yet.
     pub held: bool,
-    /// Whether the group's next tick fell due while this flush was still in progress. Only
-    /// [`Groups::pop_due`] sets it; the node flushes a busy group at once instead.
-    pub overdue: bool,
 }
 
 /// Why the resolved alerts of a flush stay in their group although no delivery has failed. A later
@@ -134,6 +131,15 @@ impl FlushInProgress {
         };
         candidates.iter().filter(is_unchanged).map(|(id, _)| *id)
     }
+}
+
+/// The failure of one delivery of a flush.
+#[derive(Clone, Debug)]
+pub struct DeliveryError {
+    /// The delivery's receiver, which may be that of an escalation step.
+    pub receiver: Arc<str>,
+    /// The error, in Alertmanager's wording.
+    pub message: String,
 }
 
 /// The result of a finished flush.

@@ -59,13 +59,13 @@ pub(crate) use self::context::RefusedForm;
 pub(crate) use self::schedules::{OverrideOutcome, PATH as ON_CALL_PATH};
 pub use self::{
     alerts::Choice as AlertsChoice, context::About, form::Prefill, history::Choice as PastChoice,
-    rendered::Rendered, silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
+    rendered::Rendered, schedules::Choice as OnCallChoice, silences::Choice as SilencesChoice,
+    what_if::Choice as WhatIfChoice,
 };
 use crate::{
     access::Actor,
     history::StoredHistory,
     id::AlertId,
-    persist::LazyFile,
     time::Timestamp,
     view::{View, forecast::Forecast, noise::Clock},
 };
@@ -80,9 +80,17 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 /// A requested page.
 #[derive(Clone, Debug)]
 pub enum Page {
-    /// The alert list, with one row per problem (a set of related alerts), the page that
-    /// acknowledges some alerts, or the On-call page.
+    /// The alert list, with one row per problem (a set of related alerts).
     Alerts(AlertsChoice),
+    /// The page that acknowledges the alerts of a link, or of one row of the alert list.
+    Acknowledge {
+        /// The list that has the row.
+        list: AlertsChoice,
+        /// All query parameters.
+        query: Vec<(String, String)>,
+    },
+    /// The On-call page.
+    OnCall(OnCallChoice),
     /// The silences.
     Silences(SilencesChoice),
     /// One silence.
@@ -131,8 +139,6 @@ pub struct RenderInputs<'a> {
     pub zone: Clock,
     /// Whether history is enabled.
     pub remembers: bool,
-    /// The history files that the page [needs](Page::wants_history).
-    pub files: Vec<(String, Vec<u8>)>,
     /// Computes the forecast for an alert.
     pub foresee: Option<&'a dyn Fn(AlertId) -> Forecast>,
 }
@@ -195,14 +201,11 @@ impl Page {
         };
         Some(match path {
             "/" => Self::Alerts(AlertsChoice::read(&last, all("filter"))),
-            acknowledge::PATH => {
-                Self::Alerts(AlertsChoice::read(&last, all("filter")).to_acknowledge(pairs))
-            }
-            schedules::PATH => {
-                let mut choice = AlertsChoice::read(&last, Vec::new());
-                choice.on_call = Some(schedules::Choice::read(&last));
-                Self::Alerts(choice)
-            }
+            acknowledge::PATH => Self::Acknowledge {
+                list: AlertsChoice::read(&last, all("filter")),
+                query: pairs.to_vec(),
+            },
+            schedules::PATH => Self::OnCall(OnCallChoice::read(&last)),
             "/silences" => Self::Silences(SilencesChoice::read(&last, all("filter"))),
             "/silences/new" => Self::Form(Prefill::read(pairs)),
             "/silences/preview" => Self::Preview(Prefill::read(pairs)),
@@ -253,30 +256,6 @@ impl Page {
         }
     }
 
-    /// Renders the page from a view alone, at wall-clock time `now`.
-    pub fn render(&self, about: About<'_>, view: &View, now: Timestamp) -> Rendered {
-        self.render_with(about, view, now, RenderInputs::default())
-    }
-
-    /// Renders the page at wall-clock time `now`.
-    pub fn render_with(
-        &self,
-        about: About<'_>,
-        view: &View,
-        now: Timestamp,
-        mut inputs: RenderInputs<'_>,
-    ) -> Rendered {
-        let files = inputs.files.drain(..).map(LazyFile::in_memory).collect();
-        self.render_for(
-            HttpInputs::default(),
-            about,
-            view,
-            now,
-            inputs,
-            &StoredHistory::new(files, false),
-        )
-    }
-
     /// Renders the page for a request.
     pub(crate) fn render_for(
         &self,
@@ -287,7 +266,7 @@ impl Page {
         inputs: RenderInputs<'_>,
         stored: &StoredHistory,
     ) -> Rendered {
-        let RenderInputs { zone, remembers, foresee, .. } = inputs;
+        let RenderInputs { zone, remembers, foresee } = inputs;
         let cx = Context {
             about,
             view,
@@ -301,8 +280,11 @@ impl Page {
             refused_form,
         };
         match self {
-            Self::Alerts(AlertsChoice { on_call: Some(choice), .. }) => schedules::page(cx, choice),
             Self::Alerts(choice) => Rendered::html(200, alerts::page(cx, choice)),
+            Self::Acknowledge { list, query } => {
+                Rendered::html(200, alerts::acknowledge_page(cx, list, query))
+            }
+            Self::OnCall(choice) => schedules::page(cx, choice),
             Self::Silences(choice) => Rendered::html(200, silences::list(cx, choice)),
             Self::Silence(id) => {
                 let status = if silences::exists(view, id) { 200 } else { 404 };

@@ -43,9 +43,9 @@ use crate::{
     },
     cluster::{Cluster, Source},
     config::{Config, Receiver},
-    delivery::{DeliveryPurpose, Effect, End, Finished},
+    delivery::{Effect, End, Finished, Role},
     event::{Event, SilenceChange},
-    group::{FlushResult, KeepResolved},
+    group::{DeliveryError, FlushResult, KeepResolved},
     id::{AlertId, FlushId, GroupId},
     label::Labels,
     metrics::Suppressed,
@@ -259,11 +259,18 @@ impl Engine {
         // Alertmanager keeps a resolved alert in its groups for as long as it is posted, and
         // notifies again after every entry that lacks it.
         let is_mixed = || self.replication.cluster().is_some_and(Cluster::is_mixed);
-        if self.state.is_incomplete(id)
-            && (is_mixed() || self.state.must_rejoin(now, id, &self.nflog))
-        {
+        if self.state.is_incomplete(id) && (is_mixed() || self.must_rejoin(now, id)) {
             self.rejoin(now, id);
         }
+    }
+
+    /// Returns whether a posted alert must return to the groups that it left: it fires again, or a
+    /// receiver was not notified of its resolution.
+    fn must_rejoin(&self, now: Now, id: AlertId) -> bool {
+        let entry = self.state.alerts().get(id).expect("it was just posted");
+        entry.is_unheard
+            || !entry.alert.is_resolved(now.wall)
+            || self.nflog.is_open_anywhere(self.state.config(), entry)
     }
 
     pub(super) fn rejoin(&mut self, now: Now, id: AlertId) {
@@ -575,7 +582,7 @@ impl Engine {
             }
             None => {
                 let state = self.state.lend(now);
-                let flush_result = state.groups.settle(now.instant, in_progress, state.alerts);
+                let flush_result = state.groups.settle(in_progress, state.alerts);
                 return self.on_flush_ended(now, None, &flush_result);
             }
         };
@@ -805,7 +812,8 @@ impl Engine {
         let is_delivered = matches!(finished.end, End::Delivered(_));
         let was_sent = is_delivered && finished.attempts > 0;
         if was_sent
-            && !matches!(plan.errand, DeliveryPurpose::StandIn | DeliveryPurpose::OldPages)
+            && !plan.role.is_fallback()
+            && plan.role != Role::OldSummary
             && self.state.groups().flush_in_progress(plan.flight).is_none()
         {
             // A reload may have removed the group that would resolve these alerts.
@@ -821,18 +829,19 @@ impl Engine {
         }
         self.report(now, &Observation::Finished(finished));
         self.retry_refused(now, finished);
-        self.end_delivery(now, plan.flight, finished.failure());
+        let error = finished
+            .failure()
+            .map(|message| DeliveryError { receiver: plan.notification.receiver.clone(), message });
+        self.end_delivery(now, plan.flight, error);
     }
 
     /// Records that one integration is done with a flush, which ends after the last one.
-    fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<String>) {
+    fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<DeliveryError>) {
         let state = self.state.lend(now);
         if error.is_none() && self.nflog.would_lose_page(&state, flush_id) {
             state.groups.keep_resolved(flush_id, KeepResolved::PageMovedHere);
         }
-        if let Some(mut flush_result) =
-            state.groups.delivered(now.instant, flush_id, error, state.alerts)
-        {
+        if let Some(mut flush_result) = state.groups.delivered(flush_id, error, state.alerts) {
             let flush = &flush_result.flight;
             if !flush.resolved.is_empty() && (flush.held || !flush.errors.is_empty()) {
                 let Parts { mut cx, notifier, .. } = self.parts(now);

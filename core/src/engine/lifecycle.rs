@@ -28,6 +28,7 @@ use super::{
     on_call::OnCall,
     parts::Parts,
     phase::Scope,
+    regrouping,
     reloader::{Loading, PostponedAlerts, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
@@ -85,7 +86,7 @@ impl Engine {
         deliveries.configure(config.template_set(), true);
         let mut engine = Self {
             state: State::new(now, &settings, config.clone(), seed),
-            nflog: NotificationLog::new(Log::new(settings.data_retention), settings.data_retention),
+            nflog: NotificationLog::new(Log::default(), settings.data_retention),
             dispatcher: Dispatcher::new(external_url.clone(), settings.dispatch_flush_on_unmute),
             records: OnCallStore::default(),
             on_call: OnCall::default(),
@@ -111,7 +112,7 @@ impl Engine {
         engine.note_run_length(now);
         engine.on_call.start(&engine.state.lend(now), &mut engine.records);
         let Parts { cx, notifier, .. } = engine.parts(now);
-        notifier.resume_following(&cx);
+        notifier.resume_background_work(&cx);
         engine.drain(now, Scope::Changes);
         if engine.replication.is_enabled() {
             // No notification is sent until the cluster has settled.
@@ -176,7 +177,7 @@ impl Engine {
         let last_outline = last_config.outline.clone();
         self.nflog.set_known_config(last_config, needs_journaling);
         let mover = if self.replication.has_peers() { Mover::ThisMember } else { Mover::Alone };
-        let redirected = self.nflog.follow_integrations(now.wall, &outline, mover);
+        let redirected = self.nflog.move_with_integrations(now.wall, &outline, mover);
         self.nflog.name_destinations(now.wall, usize::MAX);
         let logged_at =
             self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);
@@ -197,7 +198,8 @@ impl Engine {
         }
         // Alerts that are unknown here may be known to peers.
         let checks_absent = has_alerts && self.settings.cluster.peers.is_empty();
-        self.state.adopt_entries(now, &ended, &mut self.nflog, checks_absent, &mut self.effects);
+        let Self { state, nflog, effects, .. } = self;
+        regrouping::adopt_entries(now, state, nflog, &ended, checks_absent, effects);
         if last_outline != outline {
             let state = self.state.lend(now);
             let log = &mut self.nflog;
@@ -237,7 +239,7 @@ impl Engine {
         log_known_until: Timestamp,
     ) -> bool {
         self.notifier.resume(log_known_until);
-        self.state.resume(now, stopped_at, &self.nflog);
+        self.state.resume(now, stopped_at, self.nflog.entries());
         let has_changed = self.state.extend_restored();
         if has_changed {
             self.save_extension(now);
@@ -320,13 +322,14 @@ impl Engine {
         } else {
             let old_groups = self.state.group_states(now, &old);
             let old_routes = super::notification_log::OldRoutes::new(&old, self.state.alerts());
-            self.state.regroup(now, &old, &mut self.nflog);
+            regrouping::regroup(now, &mut self.state, &mut self.nflog, &old);
             Some((old_groups, old_routes))
         };
         self.configure_components(now, &old);
         if let Some((old_groups, old_routes)) = old_grouping {
             let has_peers = self.replication.has_peers();
-            self.state.inherit(now, &old_routes, &mut self.nflog, has_peers, &mut self.effects);
+            let Self { state, nflog, effects, .. } = self;
+            regrouping::inherit(now, state, nflog, &old_routes, has_peers, effects);
             let state = self.state.lend(now);
             let log = &mut self.nflog;
             ReturnedEntries::find(&state, log, &old.outline).distrust(&state, log, usize::MAX);
@@ -382,7 +385,7 @@ impl Engine {
             Some(0) => Mover::ThisMember,
             Some(_) => Mover::FirstMember,
         };
-        let redirected = cx.log.follow_integrations(now.wall, &cx.state.config.outline, mover);
+        let redirected = cx.log.move_with_integrations(now.wall, &cx.state.config.outline, mover);
         self.report_redirected(now, redirected);
         for alerts in &self.move_pending(now, is_regrouped) {
             self.report(now, &Observation::Abandoned(alerts));
@@ -496,7 +499,7 @@ impl Engine {
         engine
             .nflog
             .set_known_config(KnownConfig::new(engine.state.config().outline.clone()), false);
-        engine.records = view.trail.outlook.records.clone();
+        engine.records = view.records.clone();
         engine.nflog.set_responders(engine.records.responders());
         engine.dispatcher.start(view.at.wall, &engine.state);
         engine
@@ -522,7 +525,7 @@ impl Engine {
 
     /// Copies the pending alerts of the view's engine to a fork.
     pub(crate) fn adopt_pending(&mut self, view: &View) {
-        self.nflog.adopt_pending(view.trail.outlook.pending.clone());
+        self.nflog.adopt_pending(view.pending.clone());
     }
 
     /// Sends at once, in a fork, the notifications that were in progress for a group: those with
@@ -566,7 +569,6 @@ impl Engine {
             alerts: flush.alerts.len(),
             resolved,
             held: false,
-            overdue: false,
         };
         submission.flush_id = cx.state.groups.begin_flush(in_progress);
         for integration in due {
@@ -614,7 +616,7 @@ impl Engine {
         let rounds = process.next_rounds.map(|at| now.instant + at.since(now.wall));
         self.storage.schedule_mut().set_next_rounds(rounds);
         let retention = self.settings.data_retention;
-        self.nflog = NotificationLog::new(Log::new(retention), retention);
+        self.nflog = NotificationLog::new(Log::default(), retention);
         self.nflog.set_known_config(KnownConfig::new(self.state.config().outline.clone()), false);
         let mut entries = restart.saved.nflog.clone();
         self.records = OnCallStore::extract(&mut entries, self.settings.data_retention);
@@ -704,7 +706,7 @@ impl Engine {
         // Discard the due wake-ups, which would extend these alerts once more.
         self.state.wake_up(now.wall);
         if self.now.wall < now.wall {
-            self.state.resume(now, self.now.wall, &self.nflog);
+            self.state.resume(now, self.now.wall, self.nflog.entries());
         }
         self.state.extend_alerts(now, alerts);
     }

@@ -96,7 +96,7 @@ pub(super) struct Notifier {
     handoffs: Handoffs,
     notices: Notices,
     /// When the earliest of these, a redial or a review of old pages is due.
-    follow_at: Option<Instant>,
+    background_work_at: Option<Instant>,
 
     reports: VecDeque<Report>,
     /// A decision that takes effect after its reports, whose observers still need the delivery.
@@ -145,7 +145,7 @@ impl Notifier {
             announcements: Announcements::default(),
             handoffs: Handoffs::default(),
             notices: Notices::default(),
-            follow_at: None,
+            background_work_at: None,
             reports: VecDeque::new(),
             decided: None,
             external_url,
@@ -171,6 +171,9 @@ impl Notifier {
             }
             match self.deliveries.poll_progress() {
                 Some(Progress::Effect(Effect::Decide(id))) => self.on_decide(cx, id),
+                Some(Progress::Effect(Effect::Finished(finished))) => {
+                    return Some(self.on_finished(cx, finished));
+                }
                 Some(Progress::Effect(effect)) => return Some(Report::Effect(effect)),
                 Some(Progress::Retrying(id, failure)) => self.on_retrying(cx, id, *failure),
                 Some(Progress::NewError(attempt, cause)) => {
@@ -178,9 +181,6 @@ impl Notifier {
                 }
                 Some(Progress::Sent(id, sent)) => self.on_sent(cx, id, &sent),
                 Some(Progress::Polled(id, polled)) => self.on_polled(cx, ids, id, *polled),
-                Some(Progress::Finished(role, finished)) => {
-                    return Some(self.on_finished(cx, role, finished));
-                }
                 None => {
                     if let Some(id) = self.throttles.admit(now) {
                         self.deliveries.decide_now(id);
@@ -198,7 +198,7 @@ impl Notifier {
         let Some(role) = self.deliveries.role(id) else { return };
         match role {
             Role::Group | Role::Digest => self.decide(cx, id),
-            Role::Summary => self.decide_summary(cx, id),
+            Role::Summary { .. } => self.decide_summary(cx, id),
             Role::OldSummary => self.decide_old_summary(cx, id),
             Role::Notice | Role::Handoff => {
                 self.notices.decide(cx, &mut self.deliveries, id, self.is_stopping);
@@ -213,7 +213,7 @@ impl Notifier {
         let Some(role) = self.deliveries.role(id) else { return };
         match role {
             Role::Group | Role::Digest => self.on_failed_attempt(cx, id, failure),
-            Role::Summary => self.on_failed_summary_attempt(cx, id, failure),
+            Role::Summary { .. } => self.on_failed_summary_attempt(cx, id, failure),
             Role::OldSummary => self.on_failed_old_summary_attempt(cx, id, failure),
             Role::Notice | Role::Handoff => self.notices.on_failed_attempt(id, failure),
             Role::Poll | Role::ReceiverTest => {}
@@ -221,15 +221,15 @@ impl Notifier {
     }
 
     #[inline]
-    fn on_finished(&mut self, cx: &mut Context<'_>, role: Role, finished: Box<Finished>) -> Report {
+    fn on_finished(&mut self, cx: &mut Context<'_>, finished: Box<Finished>) -> Report {
         let was_accepted = matches!(finished.end, End::Delivered(_)) && finished.attempts > 0;
         if was_accepted && !self.old_summaries.is_empty() {
             self.on_integration_works(cx, &finished.plan.log_key);
         }
-        match role {
+        match finished.plan.role {
             Role::Group | Role::Digest => self.finish(cx, &finished),
             Role::OldSummary => self.finish_old_summary(cx, &finished),
-            Role::Summary => self.finish_summary(cx, &finished),
+            Role::Summary { .. } => self.finish_summary(cx, &finished),
             Role::Notice | Role::Handoff => self.notices.on_finished(cx, &finished),
             Role::Poll => unreachable!("a poll ends with `Progress::Polled`"),
             Role::ReceiverTest => {
@@ -251,7 +251,11 @@ impl Notifier {
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let mut own = None;
         if !self.is_stopping {
-            own = earliest_of([self.throttles.next_at(), self.fallbacks.next_at(), self.follow_at]);
+            own = earliest_of([
+                self.throttles.next_at(),
+                self.fallbacks.next_at(),
+                self.background_work_at,
+            ]);
         }
         let own = own.map(|at| Deadline { at, reason: Reason::Delivery });
         earliest_of([own, self.deliveries.deadline(), self.lease_deadline()])
@@ -296,7 +300,7 @@ impl Notifier {
                     self.open[id].failed_at = None;
                     self.deliveries.decide_now(id);
                 }
-                Some(Role::Summary | Role::OldSummary) => self.deliveries.decide_now(id),
+                Some(Role::Summary { .. } | Role::OldSummary) => self.deliveries.decide_now(id),
                 _ => {}
             }
         }

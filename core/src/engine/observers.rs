@@ -32,13 +32,13 @@ use crate::{
     client::{Exchange, HttpResponse, SendError},
     config::{self, Config},
     decision_log::{DecisionKind, DecisionLog, Record},
-    delivery::{Deliveries, DeliveryPurpose, End, Finished},
+    delivery::{Deliveries, End, Finished},
     digest_key::is_digest,
     event::{Event, Level, Part, SilenceChange},
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
     id::{CallId, ReadId, SendId, WorkId},
-    metrics::{FailureReason, Metrics, Suppressed, reason::reason_of},
+    metrics::{FailureReason, Metrics, Suppressed},
     nflog::{self, SkipReason},
     notify::{
         Integration,
@@ -338,7 +338,7 @@ impl Observers {
             Observation::Finished(finished)
                 if matches!(finished.end, End::Delivered(_)) && finished.attempts > 0 =>
             {
-                if finished.plan.errand == DeliveryPurpose::StandIn
+                if finished.plan.role.is_fallback()
                     && let Some(receiver) = cx.notifier.replaced_receiver(&finished.plan.log_key)
                 {
                     log(Event::ReceiverReplaced {
@@ -440,16 +440,10 @@ impl Observers {
                 attempt.took.as_secs_f64(),
                 !attempt.failed,
             ),
-            Observation::Finished(Finished {
-                plan, end: End::Failed { cause, error, .. }, ..
-            }) => {
+            Observation::Finished(Finished { plan, end: End::Failed { cause, .. }, .. }) => {
                 let name = plan.integration.name;
                 let receiver = &plan.notification.receiver;
-                metrics.notifications.record_failed_as(
-                    name,
-                    receiver,
-                    reason_of(name, *cause, error),
-                );
+                metrics.notifications.record_failed(name, receiver, *cause);
             }
             Observation::Configured(config) => {
                 let used = || config.receivers.iter().filter(|receiver| receiver.used);

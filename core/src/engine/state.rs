@@ -2,6 +2,7 @@
 
 pub(crate) mod downtime;
 mod expiries;
+pub(super) mod group_timer;
 mod grouping;
 pub(super) mod lapses;
 mod old_ends;
@@ -17,6 +18,7 @@ use core::ops::Range;
 
 pub(super) use self::{
     downtime::{Downtime, NewStart, WakeUp},
+    grouping::{GroupChanges, MovedGroup},
     restored::{Hold, RestoredAlerts},
 };
 use self::{lapses::Lapses, old_ends::OldEnds, single_posts::SinglePosts};
@@ -94,10 +96,7 @@ impl State {
     pub(super) fn continue_from(&mut self, view: &View, groups: Groups) {
         self.alerts = Store::from_snapshot(&view.alerts);
         self.groups = groups.filled(&view.groups, view.at.instant);
-        // `View` cannot gain a field, so its decision log also carries the end of the warm-up.
-        let decision_log = &view.trail;
-        let warm_up_ends = decision_log.outlook.warm_up_ends;
-        self.downtime.continue_warm_up(view.at, warm_up_ends);
+        self.downtime.continue_warm_up(view.at, view.warm_up_ends);
         self.silences.set_table(view.silences.clone());
         self.inhibitor = Inhibitor::from_index(view.inhibitor.clone());
         for id in view.routed..self.alerts.end() {

@@ -55,7 +55,7 @@ impl View {
             groups.iter().any(|(group, _)| group.key == record.group_key)
                 && !(is_left_out && record.what.integration().is_some())
         };
-        let records = self.trail.latest().filter(concerns_alert).take(EXPLAINED_RECORDS_MAX);
+        let records = self.decisions.latest().filter(concerns_alert).take(EXPLAINED_RECORDS_MAX);
         let records = records.collect();
         Some(Explanation { entry, muting, groups, records })
     }
@@ -201,10 +201,6 @@ impl View {
 }
 
 /// Describes the last notified state of an alert, given its hash in the notification log.
-pub fn last_notified_state(entry: Option<&nflog::Entry>, hash: u64) -> &'static str {
-    describe_notified(entry.cloned().map(nflog::Notified::decode).as_ref(), hash)
-}
-
 pub(super) fn describe_notified(entry: Option<&nflog::Notified>, hash: u64) -> &'static str {
     match entry {
         None => "nothing yet",

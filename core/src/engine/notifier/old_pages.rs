@@ -23,7 +23,7 @@ use super::{
     },
 };
 use crate::{
-    delivery::Plan,
+    delivery::{Plan, Role},
     digest_key::is_digest,
     engine::{
         context::Context,
@@ -160,7 +160,7 @@ impl Notifier {
         // The other groups of a burst follow within this time.
         let at = cx.state.now.instant + GATHER_TIME;
         self.old_summaries.queue(&old_pages_key(&page.key)).review_by(at);
-        self.follow_by(Some(at));
+        self.schedule_background_work(Some(at));
         cx.log.add_old_page(page);
     }
 }
@@ -348,7 +348,13 @@ impl Notifier {
                     let settings = cx.state.config.integration(integration);
                     let settings = settings.expect("a page without an integration is not due");
                     let alone = old_pages::notification_of(page, self.external_url.clone());
-                    let plan = side_plan(cx.state.now, alone, settings.clone(), GATHER_TIME);
+                    let plan = side_plan(
+                        cx.state.now,
+                        Role::OldSummary,
+                        alone,
+                        settings.clone(),
+                        GATHER_TIME,
+                    );
                     self.deliveries.job_for(&plan).destination(cx.state.now.wall)
                 });
                 Kind::Pages { destination }

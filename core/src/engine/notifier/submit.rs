@@ -13,7 +13,7 @@ use super::{
     stages::{dedup, withdraw},
 };
 use crate::{
-    delivery::{Basis, DeliveryPurpose, Plan, state::FLUSH_TIME_MIN},
+    delivery::{Basis, Plan, Role, state::FLUSH_TIME_MIN},
     engine::{
         context::Context,
         notification_log::{Cause, is_same_integration},
@@ -279,7 +279,7 @@ impl Notifier {
         // The flush ends a second time, as if it had delivered just these resolutions.
         let flush = FlushInProgress { errors: Vec::new(), held: false, resolved, ..result.flight };
         FlushResult { left: result.left, gone: result.gone, .. } =
-            cx.state.groups.settle(now.instant, flush, cx.state.alerts);
+            cx.state.groups.settle(flush, cx.state.alerts);
         let hashes_of =
             |ids: &[AlertId]| sorted(ids.iter().map(|id| cx.state.alert(*id).nflog_hash).collect());
         let left = hashes_of(&result.left);
@@ -316,7 +316,7 @@ fn plan_of(
         since,
         due: now.instant,
         deadline: now.instant + flush.group_interval.max(FLUSH_TIME_MIN),
-        errand: if is_group { DeliveryPurpose::Group } else { DeliveryPurpose::StandIn },
+        role: if is_group { Role::Group } else { Role::Digest },
         basis: Basis { wall: now.wall, entry: None },
         repeat_interval: flush.repeat_interval,
         log_key,

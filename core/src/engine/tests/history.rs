@@ -5,7 +5,10 @@ mod deltas;
 use super::*;
 use crate::{
     engine::history::HISTORY_FILE_BYTES,
-    history::{EventKind, HistoryFilter, RecordedHistory, file_name},
+    history::{
+        EventKind, HistoryFilter, RecordedHistory, file_name,
+        script::{Purpose, Script},
+    },
     persist::HistoryFile,
 };
 
@@ -173,10 +176,10 @@ fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
     let history = history(&rig);
     assert_eq!(history.alerts[0].0.get("alertname"), Some(odd));
     let ends = rig.now.wall;
-    let replay_input = crate::history::replay_input(&history, Timestamp::ZERO, ends)
+    let script = Script::new(&history, (Timestamp::ZERO, ends), Purpose::Compare)
         .expect("the history has a start");
 
-    let again = crate::simulation::past::Replay::of(Arc::new(replay_input.into()), None)
+    let again = crate::simulation::past::Replay::of(Arc::new(script), None)
         .and_then(|replay| replay.finish(|_| {}))
         .expect("valid");
     let notified = |history: &RecordedHistory| {
@@ -218,12 +221,15 @@ receivers: [{name: a, log_configs: [{send_resolved: true}]}]";
     }
     let sent = kinds(&history(&rig)).iter().filter(|kind| **kind == "notification").count();
     assert_eq!(sent, 7);
-    let files = rig.world.records.clone().into_iter().collect();
-    let inputs = crate::ui::RenderInputs { remembers: true, files, ..Default::default() };
+    let files = rig.world.records.clone().into_iter().map(persist::LazyFile::in_memory);
+    let stored = crate::history::StoredHistory::new(files.collect(), false);
+    let inputs = crate::ui::RenderInputs { remembers: true, ..Default::default() };
     let build = crate::metrics::Build::this();
     let about = crate::ui::About { prefix: "", mode: Default::default(), build: &build };
     let page = crate::ui::Page::find("/history", &[]).expect("a page");
-    let page = page.render_with(about, &rig.engine.view(), rig.now.wall, inputs).body;
+    let page = page
+        .render_for(Default::default(), about, &rig.engine.view(), rig.now.wall, inputs, &stored)
+        .body;
     for part in [
         "<dt>Notifications</dt><dd>7</dd>",
         "<dt>Alerts</dt><dd>7</dd>",
