@@ -1,13 +1,7 @@
 //! Secret values: passwords, tokens and URLs that contain a key.
 
-use alloc::{
-    borrow::ToOwned as _, boxed::Box, collections::BTreeMap, format, string::String, sync::Arc,
-};
-use core::{
-    any::Any,
-    fmt, hash,
-    panic::{RefUnwindSafe, UnwindSafe},
-};
+use alloc::{borrow::ToOwned as _, collections::BTreeMap, format, string::String, sync::Arc};
+use core::fmt;
 
 use serde::{Serialize, Serializer};
 
@@ -21,87 +15,18 @@ use crate::{
 pub const MASK: &str = "<secret>";
 
 /// A string that formats and serializes as `<secret>`. Only [`Secret::expose`] reveals it.
-#[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Secret(Content);
-
-#[derive(Clone, PartialEq, Eq, Hash)]
-enum Content {
-    Text(Arc<str>),
-    Attachment(Box<Attachment>),
-}
-
-/// A value that a [`Secret`] carries for a released type without room for it. `notify/carrier.rs`
-/// says why.
-#[doc(hidden)]
-#[derive(Clone)]
-#[non_exhaustive]
-pub struct Attachment {
-    /// Identifies the kind of value to `const` functions, which cannot look inside it.
-    pub tag: usize,
-    pub value: Arc<dyn Any + Send + Sync>,
-    is_equal: fn(&dyn Any, &dyn Any) -> bool,
-    /// The secret itself.
-    text: Arc<str>,
-}
-
-// The value is immutable, and `Secret` was released as unwind safe.
-impl UnwindSafe for Attachment {}
-impl RefUnwindSafe for Attachment {}
-
-impl PartialEq for Attachment {
-    fn eq(&self, other: &Self) -> bool {
-        self.text == other.text && (self.is_equal)(&*self.value, &*other.value)
-    }
-}
-
-impl Eq for Attachment {}
-
-impl hash::Hash for Attachment {
-    fn hash<H: hash::Hasher>(&self, _: &mut H) {}
-}
-
-impl Default for Secret {
-    fn default() -> Self {
-        Self(Content::Text(Arc::default()))
-    }
-}
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+pub struct Secret(Arc<str>);
 
 impl Secret {
     /// Creates a secret.
     pub fn new(text: impl Into<Arc<str>>) -> Self {
-        Self(Content::Text(text.into()))
-    }
-
-    /// Creates an empty secret with an attachment, which takes part in comparisons.
-    #[doc(hidden)]
-    pub fn carrying<T: Any + PartialEq + Send + Sync>(tag: usize, value: T) -> Self {
-        Self::default().attach(tag, value)
-    }
-
-    /// Returns the same secret with an attachment.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn attach<T: Any + PartialEq + Send + Sync>(&self, tag: usize, value: T) -> Self {
-        let (text, value) = (self.expose().into(), Arc::new(value));
-        let is_equal = |a: &dyn Any, b: &dyn Any| a.downcast_ref::<T>() == b.downcast_ref::<T>();
-        Self(Content::Attachment(Box::new(Attachment { tag, value, is_equal, text })))
-    }
-
-    /// Returns the attachment of a secret that [`carrying`](Self::carrying) created.
-    #[doc(hidden)]
-    pub const fn attachment(&self) -> Option<&Attachment> {
-        match &self.0 {
-            Content::Text(_) => None,
-            Content::Attachment(attachment) => Some(attachment),
-        }
+        Self(text.into())
     }
 
     /// Returns the plaintext value.
     pub fn expose(&self) -> &str {
-        match &self.0 {
-            Content::Text(text) => text,
-            Content::Attachment(it) => &it.text,
-        }
+        &self.0
     }
 
     /// Returns whether the value is empty.

@@ -130,7 +130,6 @@ impl<'a> Identity<'a> {
     fn new(job: &'a Job, now: Timestamp) -> Self {
         // A template sees the same alerts as in the attempt.
         let max_alerts = match &job.integration.kind {
-            // This is 0 in a webhook that only carries a newer integration.
             Kind::Webhook(it) => it.max_alerts,
             _ => 0,
         };

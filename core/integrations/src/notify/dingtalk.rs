@@ -88,6 +88,7 @@ impl DingtalkConfig {
 
 impl Service for DingtalkConfig {
     const NAME: &'static str = "dingtalk";
+    const NOTIFIES_EVERY_FIRING: bool = true;
 
     const CONSTRAINTS: &'static [Rule] = &[("title", &[OneLine, Required, Chars(TITLE_CHARS_MAX)])];
 

@@ -94,6 +94,7 @@ impl FeishuConfig {
 
 impl Service for FeishuConfig {
     const NAME: &'static str = "feishu";
+    const NOTIFIES_EVERY_FIRING: bool = true;
 
     const CONSTRAINTS: &'static [Rule] =
         &[("title", &[OneLine, Chars(TITLE_CHARS_MAX)]), ("message", &[Required])];

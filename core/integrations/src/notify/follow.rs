@@ -12,10 +12,8 @@ use alloc::{format, string::String, vec::Vec};
 use serde_json::Value as Json;
 
 use super::{
-    Kind, carrier,
-    matrix::MatrixConfig,
+    Kind,
     service::{AttemptContext, NO_RESPONSE},
-    twilio::TwilioConfig,
 };
 use crate::{
     client::{HttpResponse, Outcome, Request, outcome::retry},
@@ -186,12 +184,10 @@ impl Kind {
     #[inline]
     pub fn follower(&self) -> Option<&dyn Follow> {
         match self {
-            Self::Pushover(it) => Some(&**it),
-            Self::Slack(it) if slack::is_bot(it) => Some(&**it),
-            Self::Webhook(it) if carrier::position(it).is_some() => {
-                let twilio = carrier::settings::<TwilioConfig>(it).map(|it| it as &dyn Follow);
-                twilio.or_else(|| Some(carrier::settings::<MatrixConfig>(it)?))
-            }
+            Self::Matrix(config) => Some(&**config),
+            Self::Pushover(config) => Some(&**config),
+            Self::Slack(config) if slack::is_bot(config) => Some(&**config),
+            Self::Twilio(config) => Some(&**config),
             _ => None,
         }
     }

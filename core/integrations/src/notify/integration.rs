@@ -1,7 +1,6 @@
 //! An integration: an entry of one of a receiver's `*_configs` lists.
 
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
-use core::fmt;
 
 use super::{
     constraint::Rule,
@@ -66,112 +65,31 @@ impl Integration {
     }
 }
 
-/// Defines `Kind` from the rows of the registry in `notify.rs`, and passes them on to `methods!`.
-/// Only the released rows are variants; see [`carrier`](super::carrier) for the others.
+/// Defines `Kind`, its tables and its methods from the rows of the registry in `notify.rs`.
 macro_rules! kinds {
-    (
-        released {$(
-            $(#[doc = $doc:literal])+
-            $kind:ident($config:ty), $list:literal, $position:literal $(, $without:ident)?
-                $(=> $note:ident())?;
-        )*}
-        $(
-            $(#[doc = $new_doc:literal])+
-            $new:ident($new_config:ty), $new_list:literal, $new_position:literal;
-        )*
-    ) => {
+    ($(
+        $(#[doc = $doc:literal])+
+        $kind:ident($config:ty), $list:literal, $position:literal $(, $without:ident)?
+            $(=> $note:ident())?;
+    )*) => {
         keys! {
             /// The keys of a receiver that hold integrations.
             pub IntegrationKeys as "integrations" {
                 $( $(#[doc = $doc])+ $list: [$config] $(=> $note())?, )*
-                $( $(#[doc = $new_doc])+ $new_list: [$new_config] => campana_only(), )*
             }
         }
 
         /// The kinds of integration, with their settings.
-        ///
-        /// An integration that is newer than this enum, such as ntfy, appears as a `Webhook`
-        /// without a URL. [`name`](Self::name) and the other methods describe the real one.
-        #[derive(Clone, PartialEq)]
+        #[derive(Clone, Debug, PartialEq)]
         pub enum Kind {
             $( $(#[doc = $doc])+ $kind(Box<$config>), )*
         }
 
-        /// The number of variants of [`Kind`].
-        const RELEASED: usize = [$($position),*].len();
-
-        impl Kind {
-            /// Returns the position of the kind in the order of building and delivery.
-            #[doc(hidden)]
-            pub const fn position(&self) -> usize {
-                if let Self::Webhook(webhook) = self
-                    && let Some(position) = carrier::position(webhook)
-                {
-                    return position;
-                }
-                match self {
-                    $( Self::$kind(_) => $position, )*
-                }
-            }
-
-            /// Returns whether each new firing of an alert is sent even without `send_resolved`.
-            /// That holds for the services that Alertmanager lacks.
-            #[doc(hidden)]
-            pub const fn notifies_every_firing(&self) -> bool {
-                $( self.position() == $new_position )||*
-            }
-
-            fn settings(&self) -> Settings<'_> {
-                if let Self::Webhook(webhook) = self {
-                    $( if let Some(config) = carrier::settings(webhook) {
-                        return Settings::$new(config);
-                    } )*
-                }
-                match self {
-                    $( Self::$kind(config) => Settings::$kind(config), )*
-                }
-            }
-        }
-
-        $( impl Registered for $config {
-            fn into_kind(self) -> Kind {
-                Kind::$kind(Box::new(self))
+        $( impl From<$config> for Kind {
+            fn from(config: $config) -> Self {
+                Self::$kind(Box::new(config))
             }
         } )*
-
-        $( impl Registered for $new_config {
-            fn into_kind(self) -> Kind {
-                Kind::Webhook(Box::new(carrier::wrap($new_position, self.send_resolved, self)))
-            }
-        } )*
-
-        methods! {
-            $( $kind($config), $list, $position $(, $without)?; )*
-            $( $new($new_config), $new_list, $new_position; )*
-        }
-    };
-}
-
-/// The settings of an integration in the registry.
-pub(super) trait Registered {
-    /// Wraps the settings.
-    fn into_kind(self) -> Kind;
-}
-
-impl fmt::Debug for Kind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.settings().fmt(f)
-    }
-}
-
-/// Defines the tables and the methods of `Kind`, which treat all rows alike.
-macro_rules! methods {
-    ($( $kind:ident($config:ty), $list:literal, $position:literal $(, $without:ident)?; )*) => {
-        /// The settings of an integration, with a variant for every row of the registry.
-        #[derive(Debug)]
-        enum Settings<'a> {
-            $( $kind(&'a $config), )*
-        }
 
         /// The keys of a receiver that hold integrations, in Alertmanager's order.
         pub const LISTS: &[&str] = IntegrationKeys::NAMES;
@@ -193,6 +111,23 @@ macro_rules! methods {
             [$( (<$config as Service>::NAME, <$config as Service>::CONSTRAINTS), )*];
 
         impl Kind {
+            /// Returns the position of the kind in the order of building and delivery. It is not
+            /// stored: a log key has the [`name`](Self::name) and the [`Integration::index`].
+            #[doc(hidden)]
+            pub const fn position(&self) -> usize {
+                match self {
+                    $( Self::$kind(_) => $position, )*
+                }
+            }
+
+            /// See [`Service::NOTIFIES_EVERY_FIRING`].
+            #[doc(hidden)]
+            pub const fn notifies_every_firing(&self) -> bool {
+                match self {
+                    $( Self::$kind(_) => <$config as Service>::NOTIFIES_EVERY_FIRING, )*
+                }
+            }
+
             /// Returns the name of the kind in metrics and the notification log.
             pub const fn name(&self) -> &'static str {
                 SORTED[self.position()].name
@@ -215,7 +150,7 @@ macro_rules! methods {
                 Some(match list {
                     $( $list => {
                         let mut config = <$config>::default();
-                        config.read(at, context).map(|()| config.into_kind())
+                        config.read(at, context).map(|()| config.into())
                     } )*
                     _ => return None,
                 })
@@ -223,29 +158,29 @@ macro_rules! methods {
 
             /// Returns the settings as they are printed.
             pub fn print(&self) -> Out {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.print(), )*
+                match self {
+                    $( Self::$kind(config) => config.print(), )*
                 }
             }
 
             /// Returns whether to notify about resolved alerts.
             pub fn send_resolved(&self) -> bool {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.send_resolved, )*
+                match self {
+                    $( Self::$kind(config) => config.send_resolved, )*
                 }
             }
 
             fn own_http(&self) -> Option<&HttpConfig> {
-                match self.settings() {
-                    $( Settings::$kind(config) => methods!(@own config $($without)?), )*
+                match self {
+                    $( Self::$kind(config) => kinds!(@own config $($without)?), )*
                 }
             }
 
             /// Returns the HTTP client settings.
             pub fn http(&self) -> HttpConfig {
                 let mut http = self.own_http().cloned().unwrap_or_default();
-                match self.settings() {
-                    $( Settings::$kind(config) => config.adjust_http(&mut http), )*
+                match self {
+                    $( Self::$kind(config) => config.adjust_http(&mut http), )*
                 }
                 http
             }
@@ -274,42 +209,43 @@ macro_rules! methods {
             /// # Errors
             /// A setting is missing, or settings conflict.
             pub fn inherit(&mut self, global: &Global) -> Result<(), String> {
-                *self = match self.settings() {
-                    $( Settings::$kind(config) => {
-                        let mut config = config.clone();
-                        config.inherit(global)?;
-                        methods!(@take config, global $($without)?);
-                        config.into_kind()
+                match self {
+                    $( Self::$kind(config) => {
+                        // Later checks of a refused configuration see the settings as written.
+                        let mut inherited = <$config>::clone(config);
+                        inherited.inherit(global)?;
+                        kinds!(@take inherited, global $($without)?);
+                        **config = inherited;
                     } )*
-                };
+                }
                 Ok(())
             }
 
             /// Returns the files to read before each attempt: key and path.
             pub fn files(&self) -> Vec<(&'static str, &str)> {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.files(), )*
+                match self {
+                    $( Self::$kind(config) => config.files(), )*
                 }
             }
 
             /// Returns the files to read before each attempt if they exist.
             pub fn optional_files(&self, environment: &Environment) -> Vec<String> {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.optional_files(environment), )*
+                match self {
+                    $( Self::$kind(config) => config.optional_files(environment), )*
                 }
             }
 
             /// Returns whether [`turn`](Self::turn) takes only microseconds for a few alerts.
             pub fn is_light(&self) -> bool {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.is_light(), )*
+                match self {
+                    $( Self::$kind(config) => config.is_light(), )*
                 }
             }
 
             /// See [`Service::is_final`].
             pub(super) fn is_final(&self, response: &HttpResponse) -> bool {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.is_final(response), )*
+                match self {
+                    $( Self::$kind(config) => config.is_final(response), )*
                 }
             }
 
@@ -319,51 +255,51 @@ macro_rules! methods {
                 context: &AttemptContext<'_>,
                 error: &SendError,
             ) -> Option<SecretCache> {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.learn(context, error), )*
+                match self {
+                    $( Self::$kind(config) => config.learn(context, error), )*
                 }
             }
 
             pub(super) fn constraints(&self) -> &'static [Rule] {
-                match self.settings() {
-                    $( Settings::$kind(_) => <$config as Service>::CONSTRAINTS, )*
+                match self {
+                    $( Self::$kind(_) => <$config as Service>::CONSTRAINTS, )*
                 }
             }
 
             pub(super) fn sees_transport_errors(&self) -> bool {
-                match self.settings() {
-                    $( Settings::$kind(_) => <$config as Service>::SEES_TRANSPORT_ERRORS, )*
+                match self {
+                    $( Self::$kind(_) => <$config as Service>::SEES_TRANSPORT_ERRORS, )*
                 }
             }
 
             pub(super) fn address(&self, id: &mut Identity<'_>) {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.identify_address(id), )*
+                match self {
+                    $( Self::$kind(config) => config.identify_address(id), )*
                 }
             }
 
             pub(super) fn target(&self, id: &mut Identity<'_>) {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.identify_target(id), )*
+                match self {
+                    $( Self::$kind(config) => config.identify_target(id), )*
                 }
             }
 
             pub(super) fn destination(&self, id: &mut Identity<'_>) {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.identify_destination(id), )*
+                match self {
+                    $( Self::$kind(config) => config.identify_destination(id), )*
                 }
             }
 
             pub(super) fn recipients(&self) -> Vec<String> {
-                match self.settings() {
-                    $( Settings::$kind(config) => config.recipients(), )*
+                match self {
+                    $( Self::$kind(config) => config.recipients(), )*
                 }
             }
 
             /// See [`Service::PAGES_ONCE_PER_KEY`].
             pub fn pages_once_per_key(&self) -> bool {
-                match self.settings() {
-                    $( Settings::$kind(_) => <$config as Service>::PAGES_ONCE_PER_KEY, )*
+                match self {
+                    $( Self::$kind(_) => <$config as Service>::PAGES_ONCE_PER_KEY, )*
                 }
             }
 
@@ -372,8 +308,8 @@ macro_rules! methods {
             /// # Errors
             /// The outcome of the attempt, if there is no state to save.
             pub fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-                match self.settings() {
-                    $( Settings::$kind(config) => if <$config as Service>::PAGES_ONCE_PER_KEY {
+                match self {
+                    $( Self::$kind(config) => if <$config as Service>::PAGES_ONCE_PER_KEY {
                         incidents::turn(context, |context| config.turn(context))
                     } else {
                         config.turn(context)
@@ -421,18 +357,6 @@ const SORTED: [Row; LISTS.len()] = {
         index += 1;
     }
     sorted
-};
-
-/// The order in which a receiver's integrations are built, which is also the delivery order.
-/// Integrations that are newer than [`Kind`] are not listed, and come after these.
-pub const BUILD_ORDER: [&str; RELEASED] = {
-    let mut lists = [""; RELEASED];
-    let mut index = 0;
-    while index < lists.len() {
-        lists[index] = SORTED[index].list;
-        index += 1;
-    }
-    lists
 };
 
 /// The number of kinds that have notification metrics.
@@ -483,8 +407,8 @@ mod tests {
                      discord webex msteams msteamsv2 jira incidentio rocketchat mattermost";
         for (index, name) in names.split(' ').enumerate() {
             assert_eq!(METRIC_NAMES[index], name);
-            assert_eq!(BUILD_ORDER[index].strip_suffix("_configs"), Some(name));
+            assert_eq!(SORTED[index].list.strip_suffix("_configs"), Some(name));
         }
-        assert!(BUILD_ORDER.contains(&"log_configs") && !METRIC_NAMES.contains(&"log"));
+        assert!(LISTS.contains(&"log_configs") && !METRIC_NAMES.contains(&"log"));
     }
 }

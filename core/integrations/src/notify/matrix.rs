@@ -98,6 +98,7 @@ impl MatrixConfig {
 
 impl Service for MatrixConfig {
     const NAME: &'static str = "matrix";
+    const NOTIFIES_EVERY_FIRING: bool = true;
 
     const PLACEHOLDER: &'static str =
         "api_url: 'http://localhost/', access_token: <secret>, room_id: '!x'";

@@ -3,10 +3,7 @@
 
 use alloc::{format, string::String};
 
-use super::{
-    Kind, carrier, dingtalk::DingtalkConfig, feishu::FeishuConfig, integration::Registered as _,
-    matrix::MatrixConfig, ntfy::NtfyConfig, twilio::TwilioConfig,
-};
+use super::Kind;
 
 /// The annotation that has the text of a notice.
 pub const TEXT_ANNOTATION: &str = "acknowledgement";
@@ -30,12 +27,12 @@ pub struct NoticeSettings {
 /// Copies settings with some fields set and others cleared. The first list selects the destination.
 macro_rules! derive {
     ($from:expr, [$($to:expr),*], {$($key:ident: $value:expr),*} $(, $cleared:ident)*) => {{
-        let mut settings = $from.clone();
+        let mut settings = $from.as_ref().clone();
         $( settings.$key = $value.into(); )*
         $( settings.$cleared = Default::default(); )*
         let destination: &[&str] = &[$($to),*];
         let is_per_group = destination.iter().any(|it| it.contains("{{"));
-        Some(NoticeSettings { kind: settings.into_kind(), is_per_group })
+        Some(NoticeSettings { kind: settings.into(), is_per_group })
     }};
 }
 
@@ -53,62 +50,57 @@ fn with_text(kind: &Kind, title: &str, annotation: &str) -> Option<NoticeSetting
     let plain = &*format!("{{{{ .CommonAnnotations.{annotation} }}}}");
     let inert = &*format!("{{{{ .CommonAnnotations.{annotation} {DEFUSE} }}}}");
     match kind {
-        Kind::Discord(it) => derive!(it, [], {title: title, message: inert}, content),
-        Kind::Email(it) => {
-            let mut headers = it.headers.clone();
+        Kind::Discord(own) => derive!(own, [], {title: title, message: inert}, content),
+        Kind::Email(own) => {
+            let mut headers = own.headers.clone();
             headers.retain(|name, _| ["To", "Cc", "From", "Reply-To"].contains(&&**name));
             headers.insert(String::from("Subject"), format!("[{}] {plain}", title.to_uppercase()));
-            derive!(it, [&it.to], {headers: headers, text: plain}, html)
+            derive!(own, [&own.to], {headers: headers, text: plain}, html)
         }
-        Kind::Mattermost(it) => derive!(
-            it, [&it.channel], {title: title, text: inert, fallback: inert},
+        Kind::Mattermost(own) => derive!(
+            own, [&own.channel], {title: title, text: inert, fallback: inert},
             color, pretext, fields, footer, image_url, attachments, props, priority
         ),
-        Kind::MsTeams(it) => derive!(it, [], {title: title, summary: title, text: inert}),
-        Kind::MsTeamsV2(it) => derive!(it, [], {title: title, text: inert}),
-        Kind::Pushover(it) => derive!(
-            it, [it.user_key.expose(), &it.device], {title: title, message: plain, priority: "-1"},
+        Kind::MsTeams(own) => derive!(own, [], {title: title, summary: title, text: inert}),
+        Kind::MsTeamsV2(own) => derive!(own, [], {title: title, text: inert}),
+        Kind::Pushover(own) => derive!(
+            own, [own.user_key.expose(), &own.device], {title: title, message: plain, priority: "-1"},
             sound, html
         ),
-        Kind::Rocketchat(it) => derive!(
-            it, [&it.channel], {title: title, text: inert},
+        Kind::Rocketchat(own) => derive!(
+            own, [&own.channel], {title: title, text: inert},
             message_text, color, fields, image_url, actions
         ),
-        Kind::Slack(it) => derive!(
-            it, [&it.channel], {title: title, text: inert, fallback: inert},
+        Kind::Slack(own) => derive!(
+            own, [&own.channel], {title: title, text: inert, fallback: inert},
             message_text, color, pretext, fields, footer, image_url, actions, link_names,
             update_message, post_updates_to_thread
         ),
-        Kind::Sns(it) => derive!(
-            it, [&it.topic_arn, &it.phone_number, &it.target_arn], {subject: title, message: plain}
+        Kind::Sns(own) => derive!(
+            own, [&own.topic_arn, &own.phone_number, &own.target_arn], {subject: title, message: plain}
         ),
-        Kind::Telegram(it) => {
-            derive!(it, [], {message: inert, disable_notifications: true}, parse_mode)
+        Kind::Telegram(own) => {
+            derive!(own, [], {message: inert, disable_notifications: true}, parse_mode)
         }
-        Kind::Webex(it) => derive!(it, [&it.room_id], {message: inert}),
-        Kind::Wechat(it) => derive!(it, [&it.to_user, &it.to_party, &it.to_tag], {message: inert}),
-        Kind::Webhook(webhook) => {
-            if let Some(it) = carrier::settings::<DingtalkConfig>(webhook) {
-                derive!(
-                    it, [], {title: title, message: inert},
-                    mention_mobiles, mention_user_ids, mention_all
-                )
-            } else if let Some(it) = carrier::settings::<FeishuConfig>(webhook) {
-                derive!(it, [], {title: title, message: inert}, mention_user_ids, mention_all)
-            } else if let Some(it) = carrier::settings::<MatrixConfig>(webhook) {
-                derive!(it, [&it.room_id], {message: plain}, html, mention_user_ids, mention_all)
-            } else if let Some(it) = carrier::settings::<NtfyConfig>(webhook) {
-                derive!(
-                    it, [it.topic.expose()], {title: title, message: plain, priority: "2"},
-                    tags, acknowledge_url
-                )
-            } else if let Some(it) = carrier::settings::<TwilioConfig>(webhook) {
-                derive!(it, [], {message: plain}).filter(|_| it.mode == "sms")
-            } else {
-                let settings = NoticeSettings { kind: kind.clone(), is_per_group: true };
-                carrier::position(webhook).is_none().then_some(settings)
-            }
+        Kind::Webex(own) => derive!(own, [&own.room_id], {message: inert}),
+        Kind::Wechat(own) => {
+            derive!(own, [&own.to_user, &own.to_party, &own.to_tag], {message: inert})
         }
+        Kind::Webhook(_) => Some(NoticeSettings { kind: kind.clone(), is_per_group: true }),
+        Kind::Dingtalk(own) => derive!(
+            own, [], {title: title, message: inert}, mention_mobiles, mention_user_ids, mention_all
+        ),
+        Kind::Feishu(own) => {
+            derive!(own, [], {title: title, message: inert}, mention_user_ids, mention_all)
+        }
+        Kind::Matrix(own) => {
+            derive!(own, [&own.room_id], {message: plain}, html, mention_user_ids, mention_all)
+        }
+        Kind::Ntfy(own) => derive!(
+            own, [own.topic.expose()], {title: title, message: plain, priority: "2"},
+            tags, acknowledge_url
+        ),
+        Kind::Twilio(own) => derive!(own, [], {message: plain}).filter(|_| own.mode == "sms"),
         Kind::Incidentio(_)
         | Kind::Jira(_)
         | Kind::Log(_)

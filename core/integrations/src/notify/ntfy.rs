@@ -94,6 +94,7 @@ impl NtfyConfig {
 
 impl Service for NtfyConfig {
     const NAME: &'static str = "ntfy";
+    const NOTIFIES_EVERY_FIRING: bool = true;
 
     const PAGES: bool = true;
 

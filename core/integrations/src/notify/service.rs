@@ -51,6 +51,10 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     /// Whether its notifications page a person. The history page counts pages separately.
     const PAGES: bool = false;
 
+    /// Whether each new firing of an alert is sent even without `send_resolved`. Set it for every
+    /// service that Alertmanager lacks; the others deduplicate as they do there.
+    const NOTIFIES_EVERY_FIRING: bool = false;
+
     /// Whether the service pages only for the first notification under the key that it derives
     /// from the group key. Escalation steps then get [`Incidents`](super::Incidents) of their own.
     const PAGES_ONCE_PER_KEY: bool = false;

@@ -18,12 +18,11 @@ use alloc::{
     vec::Vec,
 };
 
-pub use self::sigv4::released::Sigv4;
+pub use self::sigv4::Sigv4;
 use self::{
-    credentials::{AwsEnvironment, Keys, Source},
+    credentials::{AwsEnvironment, Keys, Session, Source},
     progress::Progress,
     sign::{Canonical, Scope, authorize},
-    sigv4::released::Session,
 };
 use campana_base::wire::url::{escape_query, split_userinfo};
 

@@ -211,6 +211,7 @@ impl TwilioConfig {
 
 impl Service for TwilioConfig {
     const NAME: &'static str = "twilio";
+    const NOTIFIES_EVERY_FIRING: bool = true;
 
     const PAGES: bool = true;
 

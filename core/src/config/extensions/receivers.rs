@@ -15,7 +15,6 @@ use crate::{
             receiver_options::{OptionsByName, ReceiverOptions},
         },
     },
-    notify::integration::BUILD_ORDER,
     schema::{Context, Warning},
     yaml::{Abort, Cursor, Node, Out, Problem, Value, decode::SourceLocation},
 };
@@ -180,9 +179,7 @@ pub(super) fn merge(
         known.resolve_muted = known.resolve_muted.or(receiver.resolve_muted);
         known.on_failure = known.on_failure.take().or(receiver.on_failure);
         known.entries.append(&mut receiver.entries);
-        known
-            .entries
-            .sort_by_key(|entry| BUILD_ORDER.iter().position(|it| *it == entry.kind.list()));
+        known.entries.sort_by_key(|entry| entry.kind.position());
     }
     printed
 }

@@ -1,6 +1,7 @@
 //! The extensions file through the loader.
 
 use alloc::{
+    collections::BTreeSet,
     format,
     string::{String, ToString as _},
     vec::Vec,
@@ -11,6 +12,8 @@ use crate::{
     cli::Settings,
     config::{Config, ConfigError, shareable},
     engine::load_config,
+    nflog::Key,
+    notify::Kind,
 };
 
 const MAIN: &str = "\
@@ -266,4 +269,49 @@ fn only_a_text_without_extensions_keeps_the_active_ones() {
     assert_eq!(keep_extensions(&join_extensions(MAIN.as_bytes(), "x", b""), &active), None);
     assert_eq!(keep_extensions(MAIN.as_bytes(), MAIN), None);
     assert!(error(&active, "").contains("the extensions are given twice"));
+}
+
+const OWN_INTEGRATIONS: &str = "    \
+    ntfy_configs: [{topic: first}, {topic: second}]
+    log_configs: [{}]
+    dingtalk_configs: [{webhook_url: 'http://ding.example/'}]
+";
+
+#[test]
+fn an_extended_receiver_has_the_order_of_a_receiver_in_one_file() {
+    let extensions = format!("receivers:\n  - name: chat\n{OWN_INTEGRATIONS}");
+    let extended = load(MAIN, extensions).expect("it is valid");
+    let chat = extended.receiver("chat").expect("it is defined");
+    let order = Vec::from_iter(chat.integrations.iter().map(|own| (own.name, own.index)));
+    assert_eq!(order, [("webhook", 0), ("log", 0), ("dingtalk", 0), ("ntfy", 0), ("ntfy", 1)]);
+
+    let single = load_text(format!("{MAIN}{OWN_INTEGRATIONS}").as_bytes()).expect("it is valid");
+    assert_eq!(single.receiver("chat"), Some(chat));
+}
+
+/// 0.6.0 puts DingTalk and ntfy first. The log entries that it stores and gossips must still belong
+/// to the same destinations.
+#[test]
+fn the_stored_state_of_an_extended_receiver_does_not_depend_on_the_order_of_kinds() {
+    let extensions = format!("receivers:\n  - name: chat\n{OWN_INTEGRATIONS}");
+    let config = load(MAIN, extensions).expect("it is valid");
+    let chat = config.receiver("chat").expect("it is defined");
+    let describe = |key: Key| match &config.integration(&key).expect("it is its key").kind {
+        Kind::Ntfy(ntfy) => format!("{key} {}", ntfy.topic.expose()),
+        _ => key.to_string(),
+    };
+    let keys = BTreeSet::from_iter(chat.log_keys("g".into()).map(describe));
+    let of_0_6_0 = [
+        "g:chat/dingtalk/0",
+        "g:chat/ntfy/0 first",
+        "g:chat/ntfy/1 second",
+        "g:chat/webhook/0",
+        "g:chat/log/0",
+    ];
+    assert_eq!(keys, of_0_6_0.map(String::from).into());
+
+    // A different outline would move entries at the start.
+    let single = load_text(format!("{MAIN}{OWN_INTEGRATIONS}").as_bytes()).expect("it is valid");
+    assert_eq!(config.outline, single.outline);
+    assert!(config.outline.integrations("chat").is_sorted());
 }

@@ -2,6 +2,7 @@
 
 use alloc::{
     boxed::Box,
+    collections::BTreeMap,
     format,
     string::{String, ToString as _},
     vec::Vec,
@@ -11,7 +12,7 @@ use core::{net::IpAddr, time::Duration};
 use serde_json::Value as Json;
 use thiserror::Error;
 
-use super::{Sigv4, profile, sigv4::released::Session, xml};
+use super::{Sigv4, profile, xml};
 use crate::{
     client::{Environment, Secret, url},
     time::{Timestamp, rfc3339::parse_rfc3339},
@@ -29,6 +30,14 @@ pub(super) struct Keys {
     pub(super) secret: Secret,
     /// The session token of temporary credentials; empty for static ones.
     pub(super) token: Secret,
+}
+
+/// The settings of an assumed role's session.
+#[derive(Debug, Default)]
+pub(super) struct Session {
+    /// Generated if empty.
+    pub(super) name: String,
+    pub(super) tags: BTreeMap<String, String>,
 }
 
 /// A source of credentials.
@@ -178,7 +187,7 @@ impl AwsEnvironment<'_> {
         Ok(Source::Role {
             role: settings.role_arn.clone(),
             external_id: settings.external_id.clone(),
-            session: settings.session(),
+            session: Session { name: settings.session_name.clone(), tags: settings.tags.clone() },
             source: Box::new(source),
         })
     }

@@ -1,7 +1,5 @@
 //! The `sigv4` section of an SNS integration.
 
-pub(super) mod released;
-
 use alloc::{collections::BTreeMap, format, string::String};
 
 use crate::{
