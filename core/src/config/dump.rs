@@ -9,12 +9,7 @@ use alloc::{format, string::String, vec::Vec};
 use campana_base::wire::url::redact;
 
 use super::raw::{
-    File,
-    inhibit::InhibitRule,
-    interval::Interval,
-    receiver::Receiver,
-    receiver_options::{OptionsByName, ReceiverOptions},
-    route::Route,
+    File, inhibit::InhibitRule, interval::Interval, on_call, receiver::Receiver, route::Route,
 };
 use crate::{
     interval::{Spec, TimeRange},
@@ -29,7 +24,7 @@ use crate::{
 const RECEIVERS_PER_BATCH: usize = 32;
 
 /// Formats a configuration as YAML.
-pub(super) fn dump(file: &File, options: &OptionsByName) -> String {
+pub(super) fn dump(file: &File) -> String {
     let mut fields = Fields::default();
     fields.put("global", file.global.print());
     if let Some(root) = &file.route {
@@ -43,8 +38,7 @@ pub(super) fn dump(file: &File, options: &OptionsByName) -> String {
     text.extend((!file.receivers.is_empty()).then_some("receivers:\n"));
     for some in file.receivers.chunks(RECEIVERS_PER_BATCH) {
         // A list in a map is not indented, so it can be written in parts.
-        text +=
-            &Out::List(some.iter().map(|it| receiver(it, options.get(&it.name))).collect()).emit();
+        text += &Out::List(some.iter().map(receiver).collect()).emit();
     }
     let mut list = |key: &str, items: Vec<Out>| {
         if !items.is_empty() || key == "templates" {
@@ -116,7 +110,7 @@ fn inhibit_rule(rule: &InhibitRule) -> Out {
     fields.done()
 }
 
-pub(super) fn receiver(raw: &Receiver, options: Option<&ReceiverOptions>) -> Out {
+pub(super) fn receiver(raw: &Receiver) -> Out {
     let mut fields = Fields::default();
     fields.put("name", Out::text(&raw.name));
     text_map(&mut fields, "labels", &raw.labels);
@@ -138,7 +132,21 @@ pub(super) fn receiver(raw: &Receiver, options: Option<&ReceiverOptions>) -> Out
     if let Some(resolve_muted) = raw.resolve_muted {
         fields.put("resolve_muted", Out::boolean(resolve_muted));
     }
-    options.inspect(|it| it.print(&mut fields));
+    if let Some(target) = &raw.on_call {
+        fields.put("on_call", on_call::print(&target.value));
+    }
+    if let Some(limit) = &raw.limit {
+        fields.put("limit", limit.value.print());
+    }
+    for (key, is_true) in [
+        ("acknowledge_by_reply", raw.acknowledge_by_reply.is_some()),
+        ("notify_acknowledged", raw.notify_acknowledged.is_some()),
+        ("optional", raw.is_optional),
+    ] {
+        if is_true {
+            fields.put(key, Out::boolean(true));
+        }
+    }
     fields.done()
 }
 

@@ -279,15 +279,13 @@ impl File {
     pub(super) fn resolve(
         &mut self,
         main: &mut raw::File,
-        options: &mut raw::receiver_options::OptionsByName,
         problems: &mut Vec<Problem>,
     ) -> Extensions {
         let mut settings = core::mem::take(&mut self.settings);
         let mut skipped = optional::Skipped::default();
         self.receivers.retain(|it| it.applies(&mut skipped, &mut self.warnings, problems));
         self.new_receivers = self.receivers.iter().filter_map(|it| it.as_new()).collect();
-        let printed =
-            receivers::merge(core::mem::take(&mut self.receivers), main, options, problems);
+        let printed = receivers::merge(core::mem::take(&mut self.receivers), main, problems);
         let names: BTreeSet<&str> = main.receivers.iter().map(|it| &*it.name).collect();
         skipped.remove_escalations(&mut settings.escalations, &mut self.receiver_names, &names);
         self.warnings.append(&mut skipped.warnings);
@@ -309,11 +307,11 @@ impl File {
         }
         settings.maintenance_windows.prolong_for(&settings.heartbeats);
         maintenance::check_intervals(&self.interval_names, main, problems);
-        settings.schedules = self.schedules.resolve(main, options, problems);
+        settings.schedules = self.schedules.resolve(main, problems);
         self.fail_check(self.schedules.missed(&settings.schedules, main));
         self.fail_check(self.schedules.zoneless_intervals(&settings.schedules, main));
         self.fail_check(access::unknown_schedules(&self.granted_schedules, &settings.schedules));
-        self.warnings.extend(schedules::misplaced_limits(main, options));
+        self.warnings.extend(schedules::misplaced_limits(main));
         let with_integrations =
             main.receivers.iter().filter(|receiver| !receiver.entries.is_empty());
         let team_channels = with_integrations

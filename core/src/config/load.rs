@@ -257,21 +257,15 @@ impl Loader<'_> {
         let log = Log::default();
         let context = Context::new(rules.mode, origin.directory);
         let at = Cursor::root(&root, &log);
-        let (mut file, options) = raw::read_with_options(&at, &context)
-            .map_err(|Abort(problem)| Vec::from([*problem]))?;
+        let mut file = raw::read(&at, &context).map_err(|Abort(problem)| Vec::from([*problem]))?;
         let mut problems = log.into_inner();
         if !problems.is_empty() {
             problems.iter_mut().for_each(extensions::redirect_section);
             return Err(problems);
         }
         extensions.compare(&root);
-        let mut config = resolve::resolve(
-            &mut file,
-            options,
-            &mut extensions,
-            rules,
-            context.warnings.into_inner(),
-        )?;
+        let mut config =
+            resolve::resolve(&mut file, &mut extensions, rules, context.warnings.into_inner())?;
         extensions.warn_of_shifts(config.roster(&Overrides::default()));
         config.untold = context.untold.into_inner();
         config.warnings.append(&mut extensions.warnings);

@@ -5,9 +5,8 @@ pub(super) mod fields;
 pub mod inhibit;
 pub mod interval;
 pub(super) mod limit;
-mod on_call;
+pub(super) mod on_call;
 pub mod receiver;
-pub(super) mod receiver_options;
 pub mod recorder;
 pub mod route;
 pub mod tracing;
@@ -18,7 +17,6 @@ use self::{
     inhibit::InhibitRule,
     interval::Interval,
     receiver::Receiver,
-    receiver_options::OptionsByName,
     recorder::EventRecorder,
     route::{Route, RouteKeys},
     tracing::Tracing,
@@ -84,14 +82,7 @@ keys! {
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
-    read_with_options(root, context).map(|it| it.0)
-}
-
-pub(super) fn read_with_options(
-    root: &Cursor<'_>,
-    context: &Context<'_>,
-) -> Result<(File, OptionsByName), Abort> {
-    let (mut file, mut options) = (File::default(), OptionsByName::new());
+    let mut file = File::default();
     root.fields(FileKeys::NAMES, |key, at| {
         match key {
             "global" => {
@@ -111,14 +102,13 @@ pub(super) fn read_with_options(
             }
             "receivers" => {
                 at.items(|_, item| {
-                    let (receiver, own) = receiver::read_with_options(&item, context)?;
-                    if own.is_optional {
+                    let receiver = receiver::read(&item, context)?;
+                    if receiver.is_optional {
                         context.warn(
                             &item,
                             "optional has no effect here; move it to the extensions file",
                         );
                     }
-                    options.insert(receiver.name.clone(), own);
                     file.receivers.push(receiver);
                     Ok(())
                 })?;
@@ -135,7 +125,7 @@ pub(super) fn read_with_options(
         }
         Ok(())
     })?;
-    Ok((file, options))
+    Ok(file)
 }
 
 impl File {

@@ -2,7 +2,7 @@
 
 use alloc::{collections::BTreeSet, string::String};
 
-use super::{Config, raw::receiver_options::OptionsByName};
+use super::{Config, raw::receiver::Receiver};
 
 /// The names of the receivers that set each key.
 #[derive(Clone, Debug, Default)]
@@ -12,11 +12,15 @@ pub(super) struct ReplySettings {
 }
 
 impl ReplySettings {
-    pub(super) fn of(options: &OptionsByName) -> Self {
+    pub(super) fn of(receivers: &[Receiver]) -> Self {
         let mut all = Self::default();
-        for (name, it) in options {
-            all.replies.extend(it.replies.as_ref().map(|_| name.clone()));
-            all.notices.extend(it.notices.as_ref().map(|_| name.clone()));
+        for receiver in receivers {
+            if receiver.acknowledge_by_reply.is_some() {
+                all.replies.insert(receiver.name.clone());
+            }
+            if receiver.notify_acknowledged.is_some() {
+                all.notices.insert(receiver.name.clone());
+            }
         }
         all
     }

@@ -40,7 +40,6 @@ pub(crate) const FALLBACK_AFTER: Duration = Duration::from_secs(300);
 /// All validation errors that involve several sections.
 pub(super) fn resolve(
     file: &mut File,
-    mut options: super::raw::receiver_options::OptionsByName,
     extensions_file: &mut extensions::File,
     rules: &LoadOptions,
     warnings: Vec<Warning>,
@@ -50,8 +49,8 @@ pub(super) fn resolve(
         checks.problems.push(file.global_spot.problem(field, text));
     }
     checks.inherit(file);
-    let original = Arc::from(dump::dump(file, &options));
-    let extensions = extensions_file.resolve(file, &mut options, &mut checks.problems);
+    let original = Arc::from(dump::dump(file));
+    let extensions = extensions_file.resolve(file, &mut checks.problems);
     let file = &*file;
     let names = checks.receiver_names(file);
     let intervals = checks.intervals(file);
@@ -64,7 +63,7 @@ pub(super) fn resolve(
     checks.route(root, &names, &intervals);
     checks.fallbacks(file, &names);
     for receiver in &file.receivers {
-        options.get(&receiver.name).inspect(|it| it.check(receiver, &mut checks.problems));
+        receiver.check(&mut checks.problems);
     }
     if !checks.problems.is_empty() {
         checks.problems.sort_by_key(|problem| (problem.line, problem.column));
@@ -106,7 +105,7 @@ pub(super) fn resolve(
         reader_view: Default::default(),
         broken_templates: 0,
         document: None,
-        replies: super::replies::ReplySettings::of(&options),
+        replies: super::replies::ReplySettings::of(&file.receivers),
         lints: Vec::new(),
         path_locations: Arc::default(),
         expanded: Redactor::default(),
@@ -115,9 +114,10 @@ pub(super) fn resolve(
         extensions,
         replaced: BTreeMap::new(),
         template_files: BTreeMap::new(),
-        limits: options
+        limits: file
+            .receivers
             .iter()
-            .filter_map(|(name, it)| Some((name.clone(), it.limit.as_ref()?.0)))
+            .filter_map(|receiver| Some((receiver.name.clone(), receiver.limit.as_ref()?.value)))
             .collect(),
     })
 }

@@ -9,11 +9,7 @@ use super::{
 use crate::{
     config::{
         dump,
-        raw::{
-            self,
-            receiver::Receiver,
-            receiver_options::{OptionsByName, ReceiverOptions},
-        },
+        raw::{self, receiver::Receiver},
     },
     schema::{Context, Warning},
     yaml::{Abort, Cursor, Node, Out, Problem, Value, decode::SourceLocation},
@@ -46,7 +42,6 @@ const ALERTMANAGER_KEYS: [&str; 19] = [
 #[derive(Debug)]
 pub(super) struct Addition {
     receiver: Receiver,
-    options: ReceiverOptions,
     /// The keys that it sets, besides `name`.
     keys: Vec<(String, SourceLocation)>,
     /// The keys that the main file sets for it; `None` if that file lacks the receiver.
@@ -73,7 +68,7 @@ impl Addition {
         problems: &mut Vec<Problem>,
     ) -> bool {
         let name = (self.receiver.name.clone(), self.receiver.spot.clone());
-        match (self.options.is_optional, &self.main_keys) {
+        match (self.receiver.is_optional, &self.main_keys) {
             (true, None) => {
                 // These must not wait to become errors until a team creates the receiver.
                 for (key, spot) in self.keys.iter().filter(|it| ALERTMANAGER_KEYS.contains(&&*it.0))
@@ -112,13 +107,11 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
     let mut all = Vec::new();
     at.items(|_, at| {
         let before = at.complaints();
-        let (mut receiver, mut options) = raw::receiver::read_with_options(&at, context)?;
+        let mut receiver = raw::receiver::read(&at, context)?;
         if at.complaints() > before || at.node.is_null() {
             return Ok(());
         }
-        let entries = receiver.entries.iter_mut().map(|it| &mut it.spot);
-        let spots = entries.chain(receiver.on_failure.as_mut().map(|it| &mut it.spot));
-        for spot in spots.chain(options.locations()).chain([&mut receiver.spot]) {
+        for spot in receiver.locations() {
             tag_as_extensions_file(&mut spot.line);
         }
         // The keys were checked above, so duplicates that merge keys cause are no errors here.
@@ -132,7 +125,7 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
                 keys.push((name.into(), spot));
             }
         }
-        all.push(Addition { receiver, options, keys, main_keys: None });
+        all.push(Addition { receiver, keys, main_keys: None });
         Ok(())
     })?;
     Ok(all)
@@ -142,11 +135,10 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
 pub(super) fn merge(
     additions: Vec<Addition>,
     main: &mut raw::File,
-    all_options: &mut OptionsByName,
     problems: &mut Vec<Problem>,
 ) -> Vec<Out> {
     let (mut printed, mut names) = (Vec::new(), BTreeSet::new());
-    for Addition { mut receiver, options, keys, main_keys } in additions {
+    for Addition { mut receiver, keys, main_keys } in additions {
         let name = receiver.name.clone();
         if !names.insert(name.clone()) {
             let text = format!("receiver {name:?} is listed twice; keep one of them");
@@ -158,9 +150,8 @@ pub(super) fn merge(
                 problems.push(entry.spot.problem("", text));
             }
         }
-        all_options.entry(name.clone()).or_default().merge(options.clone());
         let Some(known) = main.receivers.iter_mut().find(|it| it.name == name) else {
-            printed.push(dump::receiver(&receiver, Some(&options)));
+            printed.push(dump::receiver(&receiver));
             main.receivers.push(receiver);
             continue;
         };
@@ -175,11 +166,8 @@ pub(super) fn merge(
             problems.push(spot.problem(key, text));
         }
         receiver.labels.clear();
-        printed.push(dump::receiver(&receiver, Some(&options)));
-        known.resolve_muted = known.resolve_muted.or(receiver.resolve_muted);
-        known.on_failure = known.on_failure.take().or(receiver.on_failure);
-        known.entries.append(&mut receiver.entries);
-        known.entries.sort_by_key(|entry| entry.kind.position());
+        printed.push(dump::receiver(&receiver));
+        known.extend(receiver);
     }
     printed
 }

@@ -77,7 +77,7 @@ impl Limit {
         Some(at.problem("", text))
     }
 
-    pub(super) fn print(self) -> Out {
+    pub(in crate::config) fn print(self) -> Out {
         let mut fields = Fields::default();
         fields.put("notifications", Out::Bare(self.notifications.to_string()));
         fields.put("per", Out::text(&format_prometheus(self.per)));

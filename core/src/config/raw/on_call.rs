@@ -35,7 +35,7 @@ pub(super) fn read(at: &Cursor<'_>) -> Result<OnCallTarget, Abort> {
     Ok(target)
 }
 
-pub(super) fn print(target: &OnCallTarget) -> Out {
+pub(in crate::config) fn print(target: &OnCallTarget) -> Out {
     let mut fields = Fields::default();
     fields.text("schedule", Some(&target.schedule));
     fields.text("via", Some(&target.via));

@@ -12,13 +12,13 @@ use super::{
     fields::text_map,
     limit::{Limit, LimitKeys},
     on_call::{self, OnCallKeys},
-    receiver_options::ReceiverOptions,
 };
 use crate::{
     config::resolve::FALLBACK_AFTER,
-    notify::{Kind, integration::IntegrationKeys},
+    notify::{Kind, integration::IntegrationKeys, notice},
+    on_call::OnCallTarget,
     schema::{Context, keys, read_duration},
-    yaml::{Abort, Cursor, decode::SourceLocation},
+    yaml::{Abort, Cursor, Problem, decode::SourceLocation},
 };
 
 /// A receiver as written.
@@ -34,8 +34,25 @@ pub struct Receiver {
     pub resolve_muted: Option<bool>,
     /// `on_failure`, a campana extension.
     pub on_failure: Option<OnFailure>,
+    /// `limit`, a campana extension.
+    pub(in crate::config) limit: Option<Located<Limit>>,
+    /// `on_call`, a campana extension.
+    pub(in crate::config) on_call: Option<Located<OnCallTarget>>,
+    /// The location of `acknowledge_by_reply`, if it is true.
+    pub(in crate::config) acknowledge_by_reply: Option<SourceLocation>,
+    /// The location of `notify_acknowledged`, if it is true.
+    pub(in crate::config) notify_acknowledged: Option<SourceLocation>,
+    /// `optional`, which concerns only this element of `receivers`.
+    pub(in crate::config) is_optional: bool,
     /// The entries of all `*_configs`, in the order in which they are built.
     pub entries: Vec<Entry>,
+}
+
+/// A value with its location in the file.
+#[derive(Debug)]
+pub(in crate::config) struct Located<T> {
+    pub(in crate::config) value: T,
+    pub(in crate::config) spot: SourceLocation,
 }
 
 /// The fallback for alerts that a receiver cannot deliver.
@@ -56,6 +73,59 @@ pub struct Entry {
     pub spot: SourceLocation,
     /// The integration and its settings.
     pub kind: Kind,
+}
+
+impl Receiver {
+    /// Adds the keys and the integrations that the extensions file has for this receiver.
+    pub(in crate::config) fn extend(&mut self, addition: Self) {
+        self.resolve_muted = self.resolve_muted.or(addition.resolve_muted);
+        self.on_failure = self.on_failure.take().or(addition.on_failure);
+        self.limit = self.limit.take().or(addition.limit);
+        self.on_call = self.on_call.take().or(addition.on_call);
+        self.acknowledge_by_reply =
+            self.acknowledge_by_reply.take().or(addition.acknowledge_by_reply);
+        self.notify_acknowledged = self.notify_acknowledged.take().or(addition.notify_acknowledged);
+        self.entries.extend(addition.entries);
+        self.sort_entries();
+    }
+
+    /// Returns the locations of the receiver and of its parts.
+    pub(in crate::config) fn locations(&mut self) -> impl Iterator<Item = &mut SourceLocation> {
+        let entries = self.entries.iter_mut().map(|entry| &mut entry.spot);
+        entries
+            .chain(self.on_failure.as_mut().map(|on_failure| &mut on_failure.spot))
+            .chain(self.limit.as_mut().map(|limit| &mut limit.spot))
+            .chain(self.on_call.as_mut().map(|on_call| &mut on_call.spot))
+            .chain(&mut self.acknowledge_by_reply)
+            .chain(&mut self.notify_acknowledged)
+            .chain([&mut self.spot])
+    }
+
+    /// Checks campana's own keys against the integrations of both files.
+    pub(in crate::config) fn check(&self, problems: &mut Vec<Problem>) {
+        problems.extend(self.limit.as_ref().and_then(|limit| Limit::conflict(self, &limit.spot)));
+        let kinds = || self.entries.iter().map(|entry| &entry.kind);
+        if let Some(at) = &self.acknowledge_by_reply
+            && !kinds().filter_map(Kind::follower).any(|follower| follower.abilities().replies)
+        {
+            let text = "this receiver cannot get replies; remove acknowledge_by_reply, or add \
+                Twilio SMS from a phone number, Pushover with priority 2, Slack with a bot token, \
+                or Matrix";
+            problems.push(at.problem("", text));
+        }
+        if let Some(at) = &self.notify_acknowledged
+            && kinds().all(|kind| notice::settings(kind).is_none())
+        {
+            let text = "this receiver cannot send a quiet message; remove notify_acknowledged, or \
+                add a chat, email, SMS, push or webhook integration";
+            problems.push(at.problem("", text));
+        }
+    }
+
+    /// The sort must be stable: the index of an entry among those of its kind is in its log keys.
+    fn sort_entries(&mut self) {
+        self.entries.sort_by_key(|entry| entry.kind.position());
+    }
 }
 
 keys! {
@@ -94,18 +164,10 @@ keys! {
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
-    read_with_options(at, context).map(|it| it.0)
-}
-
-pub(in crate::config) fn read_with_options(
-    at: &Cursor<'_>,
-    context: &Context<'_>,
-) -> Result<(Receiver, ReceiverOptions), Abort> {
-    let mut options = ReceiverOptions::default();
     let mut receiver = Receiver { spot: at.source_location(), ..Receiver::default() };
     if at.node.is_null() {
         context.warn(at, "this receiver is null, so it has no name and cannot be used");
-        return Ok((receiver, options));
+        return Ok(receiver);
     }
     let before = at.complaints();
     at.fields(ReceiverKeys::NAMES, |key, at| {
@@ -113,16 +175,18 @@ pub(in crate::config) fn read_with_options(
             "name" => receiver.name = at.text().unwrap_or_default().to_owned(),
             "labels" => receiver.labels = text_map(&at)?,
             "on_call" | "on_failure" | "limit" if at.node.is_null() => {}
-            "on_call" => options.on_call = Some((on_call::read(&at)?, at.source_location())),
-            "limit" => options.limit = Some((Limit::read(&at)?, at.source_location())),
+            "on_call" => {
+                let value = on_call::read(&at)?;
+                receiver.on_call = Some(Located { value, spot: at.source_location() });
+            }
+            "limit" => {
+                let value = Limit::read(&at)?;
+                receiver.limit = Some(Located { value, spot: at.source_location() });
+            }
             "on_failure" => receiver.on_failure = Some(read_on_failure(&at)?),
-            "acknowledge_by_reply" => {
-                options.replies = at.boolean().filter(|it| *it).map(|_| at.source_location())
-            }
-            "notify_acknowledged" => {
-                options.notices = at.boolean().filter(|it| *it).map(|_| at.source_location())
-            }
-            "optional" => options.is_optional = at.boolean().unwrap_or_default(),
+            "acknowledge_by_reply" => receiver.acknowledge_by_reply = location_if_true(&at),
+            "notify_acknowledged" => receiver.notify_acknowledged = location_if_true(&at),
+            "optional" => receiver.is_optional = at.boolean().unwrap_or_default(),
             "resolve_muted" => receiver.resolve_muted = at.boolean(),
             list => {
                 at.items(|_, item| read_entry(list, &item, context, &mut receiver.entries))?;
@@ -130,15 +194,15 @@ pub(in crate::config) fn read_with_options(
         }
         Ok(())
     })?;
-    receiver.entries.sort_by_key(|entry| entry.kind.position());
+    receiver.sort_entries();
     if receiver.name.is_empty() {
         if at.complaints() > before {
-            return Ok((receiver, options));
+            return Ok(receiver);
         }
         return Err(at.fail("missing name in receiver; add name: NAME"));
     }
     label_with_name(at, &mut receiver)?;
-    Ok((receiver, options))
+    Ok(receiver)
 }
 
 keys! {
@@ -167,6 +231,10 @@ fn read_on_failure(at: &Cursor<'_>) -> Result<OnFailure, Abort> {
         return Err(at.fail("missing fallback receiver in on_failure; add receiver: NAME"));
     }
     Ok(on_failure)
+}
+
+fn location_if_true(at: &Cursor<'_>) -> Option<SourceLocation> {
+    at.boolean().unwrap_or_default().then(|| at.source_location())
 }
 
 fn read_entry(

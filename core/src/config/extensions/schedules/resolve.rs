@@ -12,7 +12,10 @@ use super::Sections;
 use crate::{
     config::{
         extensions::maintenance::check_intervals,
-        raw::{self, receiver::Receiver, receiver_options::OptionsByName},
+        raw::{
+            self,
+            receiver::{Located, Receiver},
+        },
     },
     notify::notice,
     on_call::{OnCallSchedule, OverrideError, Schedules, absence::Absences},
@@ -27,14 +30,17 @@ impl Sections {
     pub(in crate::config::extensions) fn resolve(
         &mut self,
         main: &raw::File,
-        options: &OptionsByName,
         problems: &mut Vec<Problem>,
     ) -> Schedules {
         let mut all = core::mem::take(&mut self.settings);
-        let targets = options.iter().filter_map(|(name, it)| Some((name, it.on_call.as_ref()?)));
-        all.targets = targets.clone().map(|(name, it)| ((**name).into(), it.0.clone())).collect();
+        let targets = BTreeMap::from_iter(
+            (main.receivers.iter())
+                .filter_map(|receiver| Some((&*receiver.name, receiver.on_call.as_ref()?))),
+        );
+        all.targets =
+            targets.iter().map(|(&name, target)| (name.into(), target.value.clone())).collect();
         all.index_channels();
-        for (_, (target, at)) in targets.clone() {
+        for Located { value: target, spot: at } in targets.values() {
             problems.extend(use_channel(&mut all, &target.schedule, &target.via, at).err());
         }
         for (name, at) in &self.handoffs {
@@ -67,13 +73,13 @@ impl Sections {
         if !has_cycle(&all, &receivers) {
             return all;
         }
-        for (name, (_, at)) in targets {
+        for (name, target) in targets {
             problems.extend(cycle(&all, &receivers, name).map(|last| {
                 let text = format!(
                     "receiver {name:?} leads back to itself through {last:?}; name another \
                      receiver in the fallback, via or on_failure that forms the cycle"
                 );
-                at.problem("", text)
+                target.spot.problem("", text)
             }));
         }
         all
@@ -145,17 +151,13 @@ impl Sections {
 }
 
 /// Returns the warnings about a `limit` of a receiver that only selects people.
-pub(in crate::config::extensions) fn misplaced_limits(
-    main: &raw::File,
-    options: &OptionsByName,
-) -> Vec<Warning> {
+pub(in crate::config::extensions) fn misplaced_limits(main: &raw::File) -> Vec<Warning> {
     let mut found = Vec::new();
     for receiver in main.receivers.iter().filter(|receiver| receiver.entries.is_empty()) {
-        let own = options.get(&receiver.name).filter(|own| own.on_call.is_some());
-        if let Some((_, at)) = own.and_then(|own| own.limit.as_ref()) {
+        if let (Some(_), Some(limit)) = (&receiver.on_call, &receiver.limit) {
             let text = "limit applies only to a receiver's own integrations; move it to the \
                         receivers of the people";
-            found.push(Warning(at.problem("", text)));
+            found.push(Warning(limit.spot.problem("", text)));
         }
     }
     found
