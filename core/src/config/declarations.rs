@@ -2,25 +2,23 @@
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
-use super::{
-    extensions::ExtensionsKeys, raw::FileKeys, tls::GossipTlsKeys, walk::MAIN, web::WebKeys,
-};
+use super::{extensions::ExtensionsKey, raw::FileKey, tls::GossipTlsKey, walk::MAIN, web::WebKey};
 use crate::schema::{Declarations, DeclaredKey, Describe as _, Section};
 
 /// Returns the sections `configuration`, `extensions_file`, `web_config` and `cluster_tls_config`,
 /// which are the top levels of files. Every other section follows the first one that contains it.
 pub fn sections() -> Vec<Section> {
     let mut sections = file_sections();
-    WebKeys::describe(&mut sections);
-    GossipTlsKeys::describe(&mut sections);
+    WebKey::describe(&mut sections);
+    GossipTlsKey::describe(&mut sections);
     sections
 }
 
 /// Returns the sections of the main file and of the extensions file.
 pub(super) fn file_sections() -> Vec<Section> {
     let mut sections = Vec::new();
-    FileKeys::describe(&mut sections);
-    ExtensionsKeys::describe(&mut sections);
+    FileKey::describe(&mut sections);
+    ExtensionsKey::describe(&mut sections);
     // The sections that Alertmanager reads keep its syntax. In the others, a single value may be
     // written in place of a list of strings.
     let shared = alertmanager_sections(&sections);

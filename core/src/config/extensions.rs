@@ -22,7 +22,7 @@ mod text;
 use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
 
 pub use self::text::{SERVER_EXTENSIONS, join_extensions, keep_extensions, split_extensions};
-use self::{access::AccessKeys, acknowledgements::AcknowledgementKeys};
+use self::{access::AccessKey, acknowledgements::AcknowledgementKey};
 pub(super) use self::{
     receivers::graft,
     text::{Texts, split, tag_as_extensions_file, take_extensions_file_tag},
@@ -37,7 +37,8 @@ use crate::{
     },
     schema::{Context, Warning, keys},
     yaml::{
-        self, Abort, Cursor, Log, Node, Out, Problem, Value, decode::SourceLocation, emit::Key,
+        self, Abort, Cursor, Log, Node, Out, Problem, SectionKey as _, Value,
+        decode::SourceLocation, emit::Key,
     },
 };
 
@@ -142,7 +143,7 @@ pub(super) struct File {
 /// Says where a section belongs, if `problem` reports it as an unknown key of the main file.
 pub(super) fn redirect_section(problem: &mut Problem) {
     let mut messages =
-        ExtensionsKeys::NAMES.iter().map(|key| alloc::format!("field {key} not found; "));
+        ExtensionsKey::NAMES.iter().map(|key| alloc::format!("field {key} not found; "));
     let found = messages.find(|it| problem.text.starts_with(it));
     if let Some(message) = found.filter(|_| problem.path.is_empty()) {
         problem.text = message + "move it to the extensions file (--config.extensions-file)";
@@ -154,7 +155,7 @@ pub(super) fn misplaced(main: &Node) -> Option<Problem> {
     let keys = || main.entries().iter().filter_map(|it| it.0.text());
     let text = "this is an extensions file; pass it with --config.extensions-file, together with \
                 the main file";
-    (keys().all(|it| ExtensionsKeys::NAMES.contains(&it)) && keys().any(|it| it != "receivers"))
+    (keys().all(|it| ExtensionsKey::parse(it).is_some()) && keys().any(|it| it != "receivers"))
         .then(|| file_problem(text.into()))
 }
 
@@ -205,49 +206,50 @@ pub(super) fn read(
 
 keys! {
     /// The top level of the file of `--config.extensions-file`. Only campana reads it.
-    pub(super) ExtensionsKeys as "extensions_file" {
+    pub(super) ExtensionsKey as "extensions_file" {
         /// Further receivers, and campana's own keys for the receivers of the main file that have
         /// the same names. A key cannot be set in both files.
-        "receivers": [raw::receiver::ReceiverKeys],
+        Receivers = "receivers": [raw::receiver::ReceiverKey],
         /// How long acknowledgements last.
-        "acknowledgements": AcknowledgementKeys,
+        Acknowledgements = "acknowledgements": AcknowledgementKey,
         /// The receivers that are notified if nobody acknowledges an alert.
-        "escalations": [escalations::EscalationKeys],
+        Escalations = "escalations": [escalations::EscalationKey],
         /// The people who can be on call, with their channels.
-        "people": [schedules::PersonKeys],
+        People = "people": [schedules::PersonKey],
         /// Who is on call, and when.
-        "schedules": [schedules::ScheduleKeys],
+        Schedules = "schedules": [schedules::ScheduleKey],
         /// Signals whose absence raises the alert `HeartbeatMissing`.
-        "heartbeats": [heartbeats::HeartbeatKeys],
+        Heartbeats = "heartbeats": [heartbeats::HeartbeatKey],
         /// Recurring or permanent mutes.
-        "maintenance_windows": [maintenance::WindowKeys],
+        MaintenanceWindows = "maintenance_windows": [maintenance::WindowKey],
         /// Who may do what. Without it, every client may do everything.
-        "access": AccessKeys,
+        Access = "access": AccessKey,
     }
 }
 
 fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
-    root.fields(ExtensionsKeys::NAMES, |key, at| {
+    root.section(|key: ExtensionsKey, at| {
         match key {
-            "access" => {
+            ExtensionsKey::Access => {
                 file.settings.access =
                     Some(Arc::new(access::read(&at, context, &mut file.granted_schedules)?))
             }
-            "receivers" => file.receivers = receivers::read(&at, context)?,
-            "acknowledgements" => file.settings.acknowledgements = acknowledgements::read(&at)?,
-            "escalations" => {
+            ExtensionsKey::Receivers => file.receivers = receivers::read(&at, context)?,
+            ExtensionsKey::Acknowledgements => {
+                file.settings.acknowledgements = acknowledgements::read(&at)?
+            }
+            ExtensionsKey::Escalations => {
                 file.settings.escalations =
                     escalations::read(&at, context, &mut file.receiver_names)?;
             }
-            "people" => _ = at.items(|_, at| file.schedules.read_person(&at))?,
-            "schedules" => file.schedules.read_schedules(&at)?,
-            "heartbeats" => file.settings.heartbeats = heartbeats::read(&at, context)?,
-            "maintenance_windows" => {
+            ExtensionsKey::People => _ = at.items(|_, at| file.schedules.read_person(&at))?,
+            ExtensionsKey::Schedules => file.schedules.read_schedules(&at)?,
+            ExtensionsKey::Heartbeats => file.settings.heartbeats = heartbeats::read(&at, context)?,
+            ExtensionsKey::MaintenanceWindows => {
                 file.settings.maintenance_windows =
                     maintenance::read(&at, context, &mut file.interval_names)?;
             }
-            _ => {}
         }
         Ok(())
     })?;

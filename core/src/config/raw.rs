@@ -18,7 +18,7 @@ use self::{
     interval::Interval,
     receiver::Receiver,
     recorder::EventRecorder,
-    route::{Route, RouteKeys},
+    route::{Route, RouteKey},
     tracing::Tracing,
 };
 use crate::{
@@ -55,25 +55,25 @@ pub struct File {
 
 keys! {
     /// The top level of the configuration file.
-    pub(super) FileKeys as "configuration" {
+    pub(super) FileKey as "configuration" {
         /// Defaults for all receivers.
-        "global": Global,
+        Global = "global": Global,
         /// The root of the routing tree. Every alert enters here.
-        "route": RouteKeys => required(),
+        Route = "route": RouteKey => required(),
         /// Rules that mute alerts while other alerts fire.
-        "inhibit_rules": [inhibit::RuleKeys],
+        InhibitRules = "inhibit_rules": [inhibit::RuleKey],
         /// The named destinations that routes refer to.
-        "receivers": [receiver::ReceiverKeys],
+        Receivers = "receivers": [receiver::ReceiverKey],
         /// Template files to load. Glob patterns such as `templates/*.tmpl` are allowed.
-        "templates": ["path"],
+        Templates = "templates": ["path"],
         /// Deprecated name of `time_intervals`.
-        "mute_time_intervals": [interval::IntervalKeys],
+        MuteTimeIntervals = "mute_time_intervals": [interval::IntervalKey],
         /// Named schedules that routes refer to.
-        "time_intervals": [interval::IntervalKeys],
+        TimeIntervals = "time_intervals": [interval::IntervalKey],
         /// Export of OpenTelemetry traces.
-        "tracing": Tracing,
+        Tracing = "tracing": Tracing,
         /// Export of alert, silence and notification events.
-        "event_recorder": EventRecorder,
+        EventRecorder = "event_recorder": EventRecorder,
     }
 }
 
@@ -83,24 +83,25 @@ keys! {
 /// A value is invalid; parsing stops at the first one.
 pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
-    root.fields(FileKeys::NAMES, |key, at| {
+    root.section(|key: FileKey, at| {
         match key {
-            "global" => {
+            FileKey::Global => {
                 file.global_spot = at.source_location();
                 file.global.read(&at, context)?;
             }
-            "templates" => {
+            FileKey::Templates => {
                 file.templates.read(&at, context)?;
                 file.templates.iter_mut().for_each(|glob| *glob = context.join(glob));
             }
-            "route" if !at.node.is_null() => file.route = Some(route::read(&at, context)?),
-            "inhibit_rules" => {
+            FileKey::Route if at.node.is_null() => {}
+            FileKey::Route => file.route = Some(route::read(&at, context)?),
+            FileKey::InhibitRules => {
                 at.items(|_, item| {
                     file.inhibit_rules.push(inhibit::read(&item, context)?);
                     Ok(())
                 })?;
             }
-            "receivers" => {
+            FileKey::Receivers => {
                 at.items(|_, item| {
                     let receiver = receiver::read(&item, context)?;
                     if receiver.is_optional {
@@ -113,15 +114,14 @@ pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
                     Ok(())
                 })?;
             }
-            "mute_time_intervals" => {
+            FileKey::MuteTimeIntervals => {
                 file.mute_time_intervals = interval::read_all(&at, context, "mute time interval")?;
             }
-            "time_intervals" => {
+            FileKey::TimeIntervals => {
                 file.time_intervals = interval::read_all(&at, context, "time interval")?
             }
-            "tracing" => file.tracing.read(&at, context)?,
-            "event_recorder" => file.event_recorder.read(&at, context)?,
-            _ => {}
+            FileKey::Tracing => file.tracing.read(&at, context)?,
+            FileKey::EventRecorder => file.event_recorder.read(&at, context)?,
         }
         Ok(())
     })?;

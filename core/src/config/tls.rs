@@ -136,11 +136,11 @@ pub fn gossip_tls(text: &[u8], origin: &Origin<'_>) -> Result<GossipTls, ConfigE
 keys! {
     /// The top level of the file of `--cluster.tls-config`, which makes cluster members gossip over
     /// TLS.
-    pub(super) GossipTlsKeys as "cluster_tls_config" {
+    pub(super) GossipTlsKey as "cluster_tls_config" {
         /// TLS settings of connections from peers.
-        "tls_server_config": ServerTlsKeys => required(),
+        TlsServerConfig = "tls_server_config": ServerTlsKey => required(),
         /// TLS settings of connections to peers.
-        "tls_client_config": TlsConfig => required(),
+        TlsClientConfig = "tls_client_config": TlsConfig => required(),
     }
 }
 
@@ -152,15 +152,15 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
     let mut server = None;
     let mut client = None;
     if let Some(root) = &root {
-        let read = Cursor::root(root, &log).fields(GossipTlsKeys::NAMES, {
-            |name, at| {
-                match name {
-                    _ if at.node.is_null() => {}
-                    "tls_server_config" => server = Some(read_server(&at, &context)?),
-                    _ => client = Some(http::read_tls(&at, &context)?),
-                }
-                Ok(())
+        let read = Cursor::root(root, &log).section(|key: GossipTlsKey, at| {
+            if at.node.is_null() {
+                return Ok(());
             }
+            match key {
+                GossipTlsKey::TlsServerConfig => server = Some(read_server(&at, &context)?),
+                GossipTlsKey::TlsClientConfig => client = Some(http::read_tls(&at, &context)?),
+            }
+            Ok(())
         });
         read.map_err(|Abort(problem)| one(*problem))?;
     }
@@ -178,21 +178,21 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
 
 keys! {
     /// TLS settings of a server. A certificate and its key are required.
-    pub(super) ServerTlsKeys as "tls_server_config" {
+    pub(super) ServerTlsKey as "tls_server_config" {
         /// Server certificate chain in PEM format.
-        "cert": "string",
+        Cert = "cert": "string",
         /// File that contains the value of `cert`. Set only one of the two.
-        "cert_file": "path",
+        CertFile = "cert_file": "path",
         /// Private key in PEM format.
-        "key": "secret",
+        Key = "key": "secret",
         /// File that contains the value of `key`. Set only one of the two.
-        "key_file": "path",
+        KeyFile = "key_file": "path",
         /// CA certificates in PEM format that verify clients. Required by the policies that verify.
-        "client_ca": "string",
+        ClientCa = "client_ca": "string",
         /// File that contains the value of `client_ca`. Set only one of the two.
-        "client_ca_file": "path",
+        ClientCaFile = "client_ca_file": "path",
         /// Policy for client certificates (mutual TLS).
-        "client_auth_type": "string" => or("NoClientCert").one_of(&[
+        ClientAuthType = "client_auth_type": "string" => or("NoClientCert").one_of(&[
             "NoClientCert",
             "RequestClientCert",
             "RequireAnyClientCert",
@@ -200,33 +200,26 @@ keys! {
             "RequireAndVerifyClientCert",
         ]),
         /// Subject alternative names, one of which a client certificate must have.
-        "client_allowed_sans": ["string"],
+        ClientAllowedSans = "client_allowed_sans": ["string"],
         /// Minimum TLS version. campana never uses a version below 1.2.
-        "min_version": "string" => or("TLS12").one_of(TlsVersion::NAMES),
+        MinVersion = "min_version": "string" => or("TLS12").one_of(TlsVersion::NAMES),
         /// Maximum TLS version. A version below 1.2 is rejected.
-        "max_version": "string" => or("TLS13").one_of(TlsVersion::NAMES),
+        MaxVersion = "max_version": "string" => or("TLS13").one_of(TlsVersion::NAMES),
         /// Allowed TLS 1.2 cipher suites, by their IANA names. CBC suites and RSA key exchange are
         /// dropped with a warning; a list of only those is rejected.
-        "cipher_suites": ["string"],
+        CipherSuites = "cipher_suites": ["string"],
         /// Allowed key exchange groups: `X25519`, `X25519MLKEM768`, `CurveP256`, `CurveP384`,
         /// `CurveP521`.
-        "curve_preferences": ["string"],
+        CurvePreferences = "curve_preferences": ["string"],
         /// Accepted, but has no effect.
-        "prefer_server_cipher_suites": "boolean",
+        PreferServerCipherSuites = "prefer_server_cipher_suites": "boolean",
     }
 }
 
 fn read_server(at: &Cursor<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
     let value = |at: &Cursor<'_>| at.text().filter(|text| !text.is_empty()).map(Arc::<str>::from);
-    let text = |name: &str, at: &Cursor<'_>| {
-        value(at).map(|text| {
-            if name.ends_with("_file") {
-                TextSource::File(context.join(&text).into())
-            } else {
-                TextSource::Inline(text)
-            }
-        })
-    };
+    let inline = |at: &Cursor<'_>| value(at).map(TextSource::Inline);
+    let file = |at: &Cursor<'_>| value(at).map(|path| TextSource::File(context.join(&path).into()));
     let mut certs = Vec::new();
     let mut keys = Vec::new();
     let mut cas = Vec::new();
@@ -237,22 +230,26 @@ fn read_server(at: &Cursor<'_>, context: &Context<'_>) -> Result<ServerTls, Abor
     let mut curves = Vec::new();
     let mut sans = Vec::new();
     let mut unspoken = Vec::new();
-    at.fields(ServerTlsKeys::NAMES, |name, at| {
-        match name {
-            "cert" | "cert_file" => certs.extend(text(name, &at)),
-            "key" => keys.extend(value(&at).map(|key| SecretSource::Inline(Secret::new(&*key)))),
-            "key_file" => {
+    at.section(|key: ServerTlsKey, at| {
+        match key {
+            ServerTlsKey::Cert => certs.extend(inline(&at)),
+            ServerTlsKey::CertFile => certs.extend(file(&at)),
+            ServerTlsKey::Key => {
+                keys.extend(value(&at).map(|key| SecretSource::Inline(Secret::new(&*key))))
+            }
+            ServerTlsKey::KeyFile => {
                 keys.extend(value(&at).map(|path| SecretSource::File(context.join(&path).into())));
             }
-            "client_ca" | "client_ca_file" => cas.extend(text(name, &at)),
-            "client_auth_type" => client_auth = read_auth(&at)?,
-            "min_version" => min_version = http::version(&at)?,
-            "max_version" => max_version = http::version(&at)?,
+            ServerTlsKey::ClientCa => cas.extend(inline(&at)),
+            ServerTlsKey::ClientCaFile => cas.extend(file(&at)),
+            ServerTlsKey::ClientAuthType => client_auth = read_auth(&at)?,
+            ServerTlsKey::MinVersion => min_version = http::version(&at)?,
+            ServerTlsKey::MaxVersion => max_version = http::version(&at)?,
             // Go ignores the preference too.
-            "prefer_server_cipher_suites" => drop(at.boolean()),
-            "cipher_suites" => cipher_suites = SUITES.read(&at, &mut unspoken)?,
-            "curve_preferences" => curves = CURVES.read(&at, &mut unspoken)?,
-            _ => {
+            ServerTlsKey::PreferServerCipherSuites => drop(at.boolean()),
+            ServerTlsKey::CipherSuites => cipher_suites = SUITES.read(&at, &mut unspoken)?,
+            ServerTlsKey::CurvePreferences => curves = CURVES.read(&at, &mut unspoken)?,
+            ServerTlsKey::ClientAllowedSans => {
                 let list = at.texts().unwrap_or_default();
                 sans = list.iter().filter_map(|item| item.text().map(Arc::from)).collect();
             }
@@ -376,11 +373,23 @@ pub(super) fn read_optional_server(
     context: &Context<'_>,
 ) -> Result<Option<ServerTls>, Abort> {
     let mut is_wanted = !matches!(at.node.value, yaml::Value::Map(_));
-    at.fields(ServerTlsKeys::NAMES, |name, at| {
-        let is_of_certificates =
-            name.starts_with("cert") || name.starts_with("key") || name.starts_with("client_ca");
-        let is_auth = name == "client_auth_type";
-        is_wanted |= (is_of_certificates || is_auth) && at.node.text() != Some("");
+    at.section(|key: ServerTlsKey, at| {
+        let enables_tls = match key {
+            ServerTlsKey::Cert
+            | ServerTlsKey::CertFile
+            | ServerTlsKey::Key
+            | ServerTlsKey::KeyFile
+            | ServerTlsKey::ClientCa
+            | ServerTlsKey::ClientCaFile
+            | ServerTlsKey::ClientAuthType => true,
+            ServerTlsKey::ClientAllowedSans
+            | ServerTlsKey::MinVersion
+            | ServerTlsKey::MaxVersion
+            | ServerTlsKey::CipherSuites
+            | ServerTlsKey::CurvePreferences
+            | ServerTlsKey::PreferServerCipherSuites => false,
+        };
+        is_wanted |= enables_tls && at.node.text() != Some("");
         Ok(())
     })?;
     if is_wanted { read_server(at, context).map(Some) } else { Ok(None) }

@@ -12,7 +12,7 @@ use core::time::Duration;
 
 use super::{
     ConfigError, Origin, ServerTls, invisible,
-    tls::{self, ServerTlsKeys},
+    tls::{self, ServerTlsKey},
 };
 use crate::{
     client::Secret,
@@ -77,16 +77,16 @@ pub fn web(text: &[u8], origin: &Origin<'_>) -> Result<Web, ConfigError> {
 
 keys! {
     /// The top level of the file of `--web.config.file`, which secures the API and the web UI.
-    pub(super) WebKeys as "web_config" {
+    pub(super) WebKey as "web_config" {
         /// Enables HTTPS.
-        "tls_server_config": ServerTlsKeys,
+        TlsServerConfig = "tls_server_config": ServerTlsKey,
         /// HTTP/2 and response headers.
-        "http_server_config": HttpKeys,
+        HttpServerConfig = "http_server_config": HttpKey,
         /// User names and the bcrypt hashes of their passwords, with a cost from 4 to 15. If there
         /// are any, requests require basic authentication.
-        "basic_auth_users": {"secret"},
+        BasicAuthUsers = "basic_auth_users": {"secret"},
         /// Limit on the request rate.
-        "rate_limit": RateKeys,
+        RateLimit = "rate_limit": RateKey,
     }
 }
 
@@ -97,14 +97,18 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
     let log = Log::default();
     let mut web = Web::default();
     if let Some(root) = &root {
-        let read = Cursor::root(root, &log).fields(WebKeys::NAMES, |key, at| match key {
-            _ if at.node.is_null() => Ok(()),
-            "tls_server_config" => {
-                tls::read_optional_server(&at, &context).map(|tls| web.tls = tls)
+        let read = Cursor::root(root, &log).section(|key: WebKey, at| {
+            if at.node.is_null() {
+                return Ok(());
             }
-            "http_server_config" => read_http(&at, &context, &mut web),
-            "basic_auth_users" => read_users(&at, &mut web.users),
-            _ => read_rate(&at, &context).map(|rate| web.rate = rate),
+            match key {
+                WebKey::TlsServerConfig => {
+                    tls::read_optional_server(&at, &context).map(|tls| web.tls = tls)
+                }
+                WebKey::HttpServerConfig => read_http(&at, &context, &mut web),
+                WebKey::BasicAuthUsers => read_users(&at, &mut web.users),
+                WebKey::RateLimit => read_rate(&at, &context).map(|rate| web.rate = rate),
+            }
         });
         read.map_err(|Abort(problem)| one(*problem))?;
     }
@@ -114,20 +118,20 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
 
 keys! {
     /// HTTP settings of the web server.
-    HttpKeys as "http_server_config" {
+    HttpKey as "http_server_config" {
         /// Whether HTTP/2 is offered over TLS. `campana-std` serves only HTTP/1.1.
-        "http2": "boolean" => or(true),
+        Http2 = "http2": "boolean" => or(true),
         /// Headers added to every response. Allowed: `Content-Security-Policy`,
         /// `Strict-Transport-Security`, `X-Content-Type-Options`, `X-Frame-Options`,
         /// `X-XSS-Protection`.
-        "headers": {"string"},
+        Headers = "headers": {"string"},
     }
 }
 
 fn read_http(at: &Cursor<'_>, context: &Context<'_>, web: &mut Web) -> Result<(), Abort> {
-    at.fields(HttpKeys::NAMES, |key, at| match key {
-        "http2" => web.http2.read(&at, context),
-        _ => at.entries(|name, value| {
+    at.section(|key: HttpKey, at| match key {
+        HttpKey::Http2 => web.http2.read(&at, context),
+        HttpKey::Headers => at.entries(|name, value| {
             let Some((name, values)) = HEADERS.iter().find(|(known, _)| *known == name) else {
                 let known: Vec<&str> = HEADERS.iter().map(|(name, _)| *name).collect();
                 let known = known.join(", ");
@@ -190,20 +194,20 @@ fn is_bcrypt(text: &str) -> bool {
 
 keys! {
     /// A token bucket that all clients share. Requests above the limit get status 429.
-    RateKeys as "rate_limit" {
+    RateKey as "rate_limit" {
         /// Time in which the bucket gains one request. 0: no limit.
-        "interval": "duration" => or("0s"),
+        Interval = "interval": "duration" => or("0s"),
         /// Capacity of the bucket. With an `interval`, 0 rejects every request.
-        "burst": "unsigned" => or(0),
+        Burst = "burst": "unsigned" => or(0),
     }
 }
 
 fn read_rate(at: &Cursor<'_>, context: &Context<'_>) -> Result<Option<Rate>, Abort> {
     let mut interval = PromDuration::default();
     let mut burst = 0_u64;
-    at.fields(RateKeys::NAMES, |key, at| match key {
-        "interval" => interval.read(&at, context),
-        _ => burst.read(&at, context),
+    at.section(|key: RateKey, at| match key {
+        RateKey::Interval => interval.read(&at, context),
+        RateKey::Burst => burst.read(&at, context),
     })?;
     if interval.0.is_zero() {
         return Ok(None);

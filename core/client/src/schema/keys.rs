@@ -1,20 +1,21 @@
 //! The `keys!` macro, which declares the keys of a section that has a reader of its own.
 
-/// Declares the keys of a section, as a type whose `NAMES` the reader passes to `Cursor::fields`.
+/// Declares the keys of a section as an enum. The reader gets each key from `Cursor::section`, and
+/// matches on it without `_`, so that a key without a reader does not compile.
 /// Doc comments and the calls after `=>` have the same meaning as in `schema!`.
 ///
 /// A key's type is the name of a value type of the reference in quotes, a Rust type that
-/// implements `Describe`, `[TYPE]` for a list, or `{TYPE}` for a map. `..Other` inserts the keys
-/// of another declaration.
+/// implements `Describe`, `[TYPE]` for a list, or `{TYPE}` for a map. `..Variant(Other)` inserts
+/// the keys of another declaration.
 ///
 /// ```text
 /// keys! {
 ///     /// The description of the section.
-///     RouteKeys as "route" {
+///     RouteKey as "route" {
 ///         /// The description of the key.
-///         "continue": "boolean" => or(false),
+///         Continue = "continue": "boolean" => or(false),
 ///         /// A list of sections.
-///         "routes": [RouteKeys],
+///         Routes = "routes": [RouteKey],
 ///     }
 /// }
 /// ```
@@ -25,29 +26,56 @@ macro_rules! __keys {
         $(#[doc = $doc:literal])+
         $vis:vis $name:ident as $section:literal {$(
             $(#[doc = $help:literal])+
-            $key:literal: $type:tt $(=> $($note:ident($($argument:expr)?)).+)?,
-            $(..$other:ident,)?
+            $variant:ident = $key:literal: $type:tt $(=> $($note:ident($($argument:expr)?)).+)?,
+            $(..$nested:ident($other:ident),)?
         )+}
     ) => {
         #[doc(hidden)]
-        $vis enum $name {}
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        $vis enum $name {
+            $( $variant, $($nested($other),)? )+
+        }
 
         const _: () = {
             use alloc::{string::String, vec::Vec};
 
-            use $crate::schema::{DeclaredKey, Describe, Section, concat_names};
+            use $crate::{
+                schema::{DeclaredKey, Describe, Section, concat_names},
+                yaml::SectionKey,
+            };
 
             const COUNT: usize = [$($key),+].len() $($(+ $other::NAMES.len())?)+;
 
-            impl $name {
-                $vis const NAMES: &[&str] =
+            impl SectionKey for $name {
+                const NAMES: &[&str] =
                     &concat_names::<COUNT>(&[$( &[$key], $($other::NAMES,)? )+]);
+
+                fn parse(name: &str) -> Option<Self> {
+                    $(
+                        if name == $key {
+                            return Some(Self::$variant);
+                        }
+                        $( if let Some(key) = $other::parse(name) {
+                            return Some(Self::$nested(key));
+                        } )?
+                    )+
+                    None
+                }
+            }
+
+            impl $name {
+                $vis const fn as_str(self) -> &'static str {
+                    match self {
+                        $( Self::$variant => $key, $(Self::$nested(key) => key.as_str(),)? )+
+                    }
+                }
 
                 $vis fn keys(_sections: &mut Vec<Section>) -> Vec<DeclaredKey> {
                     let mut keys = Vec::new();
                     $(
                         let type_name = $crate::schema::keys!(@type _sections $type);
-                        let key = DeclaredKey::typed($key, &type_name, concat!($($help),+));
+                        let name = Self::$variant.as_str();
+                        let key = DeclaredKey::typed(name, &type_name, concat!($($help),+));
                         keys.push(key $($(.$note($($argument)?))+)?);
                         $( keys.extend($other::keys(_sections)); )?
                     )+

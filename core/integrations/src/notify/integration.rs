@@ -15,7 +15,7 @@ use crate::{
     },
     nflog,
     schema::{Context, Field as _, keys},
-    yaml::{Abort, Cursor, Out},
+    yaml::{Abort, Cursor, Out, SectionKey as _},
 };
 
 /// One entry of a receiver's `*_configs` lists, ready to use.
@@ -74,8 +74,8 @@ macro_rules! kinds {
     )*) => {
         keys! {
             /// The keys of a receiver that hold integrations.
-            pub IntegrationKeys as "integrations" {
-                $( $(#[doc = $doc])+ $list: [$config] $(=> $note())?, )*
+            pub ListKey as "integrations" {
+                $( $(#[doc = $doc])+ $kind = $list: [$config] $(=> $note())?, )*
             }
         }
 
@@ -92,7 +92,7 @@ macro_rules! kinds {
         } )*
 
         /// The keys of a receiver that hold integrations, in Alertmanager's order.
-        pub const LISTS: &[&str] = IntegrationKeys::NAMES;
+        pub const LISTS: &[&str] = ListKey::NAMES;
 
         const REGISTRY: [Row; LISTS.len()] = [$(
             Row {
@@ -138,22 +138,21 @@ macro_rules! kinds {
                 SORTED[self.position()].list
             }
 
-            /// Reads one element of a list, or returns `None` if `list` is not a known key.
+            /// Reads one element of a list.
             ///
             /// # Errors
             /// The first invalid value in the element.
             pub fn read(
-                list: &str,
+                list: ListKey,
                 at: &Cursor<'_>,
                 context: &Context<'_>,
-            ) -> Option<Result<Self, Abort>> {
-                Some(match list {
-                    $( $list => {
+            ) -> Result<Self, Abort> {
+                match list {
+                    $( ListKey::$kind => {
                         let mut config = <$config>::default();
                         config.read(at, context).map(|()| config.into())
                     } )*
-                    _ => return None,
-                })
+                }
             }
 
             /// Returns the settings as they are printed.

@@ -18,15 +18,15 @@ use crate::{
 keys! {
     /// The permissions of clients. They are `health`, `metrics`, `read`, `post`, `beat`,
     /// `acknowledge`, `silence`, `override`, `reload` and `admin`.
-    pub(super) AccessKeys as "access_rules" {
+    pub(super) AccessKey as "access_rules" {
         /// A reverse proxy that is trusted to name the user.
-        "proxy": ProxyKeys,
+        Proxy = "proxy": ProxyKey,
         /// Bearer tokens, with which programs identify themselves.
-        "tokens": [TokenKeys],
+        Tokens = "tokens": [TokenKey],
         /// Permissions of clients without an identity.
-        "anonymous": ["string"],
+        Anonymous = "anonymous": ["string"],
         /// Permissions of users and groups.
-        "grants": [GrantKeys],
+        Grants = "grants": [GrantKey],
     }
 }
 
@@ -38,16 +38,16 @@ pub(super) fn read(
 ) -> Result<Rules, Abort> {
     let mut rules = Rules { location: location(at), ..Rules::default() };
     let (mut groups, mut tokens) = (Vec::new(), Vec::new());
-    at.fields(AccessKeys::NAMES, |key, at| match key {
-        "proxy" => read_proxy(&at).map(|proxy| rules.proxy = Some(proxy.into())),
-        "tokens" => at
+    at.section(|key: AccessKey, at| match key {
+        AccessKey::Proxy => read_proxy(&at).map(|proxy| rules.proxy = Some(proxy.into())),
+        AccessKey::Tokens => at
             .items(|_, at| {
                 tokens.push(at.source_location());
                 read_token(&at, context).map(|it| rules.tokens.push(it))
             })
             .map(drop),
-        "anonymous" => read_permissions(&at).map(|may| rules.anonymous = may),
-        _ => {
+        AccessKey::Anonymous => read_permissions(&at).map(|may| rules.anonymous = may),
+        AccessKey::Grants => {
             at.items(|_, at| read_grant(&at, context, &mut rules, &mut groups, schedules)).map(drop)
         }
     })?;
@@ -119,23 +119,23 @@ fn each(
 
 keys! {
     /// A reverse proxy that authenticates users.
-    ProxyKeys as "access_proxy" {
+    ProxyKey as "access_proxy" {
         /// IP addresses and CIDR ranges that the proxy connects from.
-        "from": ["string"] => required(),
+        From = "from": ["string"] => required(),
         /// Header with the name of the user, such as `X-Forwarded-User`.
-        "user_header": "string" => required(),
+        UserHeader = "user_header": "string" => required(),
         /// Header with the user's groups.
-        "groups_header": "string",
+        GroupsHeader = "groups_header": "string",
         /// Character between two groups, such as `;` or `|`. A list of LDAP distinguished names
         /// needs another one than the comma.
-        "groups_separator": "string" => or_derived("a comma"),
+        GroupsSeparator = "groups_separator": "string" => or_derived("a comma"),
     }
 }
 
 fn read_proxy(at: &Cursor<'_>) -> Result<Proxy, Abort> {
     let mut proxy = Proxy { groups_separator: b',', ..Proxy::default() };
-    at.fields(ProxyKeys::NAMES, |key, at| match key {
-        "from" => each(&at, |at, text| {
+    at.section(|key: ProxyKey, at| match key {
+        ProxyKey::From => each(&at, |at, text| {
             proxy.from_texts.insert(text.into());
             proxy.from.push(Range::parse(text).ok_or_else(|| {
                 at.fail(format!(
@@ -146,9 +146,9 @@ fn read_proxy(at: &Cursor<'_>) -> Result<Proxy, Abort> {
             })?);
             Ok(())
         }),
-        "groups_separator" => read_separator(&at).map(|it| proxy.groups_separator = it),
-        "user_header" => read_header(&at).map(|name| proxy.user_header = name),
-        _ => read_header(&at).map(|name| proxy.groups_header = Some(name)),
+        ProxyKey::GroupsSeparator => read_separator(&at).map(|it| proxy.groups_separator = it),
+        ProxyKey::UserHeader => read_header(&at).map(|name| proxy.user_header = name),
+        ProxyKey::GroupsHeader => read_header(&at).map(|name| proxy.groups_header = Some(name)),
     })?;
     let error = "from is missing or empty; list the addresses that the proxy connects from";
     require(at, !proxy.from.is_empty(), error)?;
@@ -175,21 +175,21 @@ fn read_header(at: &Cursor<'_>) -> Result<String, Abort> {
 
 keys! {
     /// A token that a client sends as `Authorization: Bearer TOKEN`.
-    TokenKeys as "access_token" {
+    TokenKey as "access_token" {
         /// Name of the user that the token identifies. A user can have several tokens.
-        "user": "string" => required(),
+        User = "user": "string" => required(),
         /// File with a token of at least 20 characters. A change applies without a reload.
-        "token_file": "string" => required(),
+        TokenFile = "token_file": "string" => required(),
     }
 }
 
 fn read_token(at: &Cursor<'_>, context: &Context<'_>) -> Result<Token, Abort> {
     let (mut user, mut file) = (Arc::from(""), String::new());
-    at.fields(TokenKeys::NAMES, |key, at| {
+    at.section(|key: TokenKey, at| {
         let text = at.text().unwrap_or_default();
         match key {
-            "user" => user = user_name(&at, text)?,
-            _ => file = text.into(),
+            TokenKey::User => user = user_name(&at, text)?,
+            TokenKey::TokenFile => file = text.into(),
         }
         Ok(())
     })?;
@@ -214,19 +214,19 @@ fn read_permissions(at: &Cursor<'_>) -> Result<Permissions, Abort> {
 
 keys! {
     /// Permissions for some users or groups. It needs `users` or `groups`.
-    GrantKeys as "access_grant" {
+    GrantKey as "access_grant" {
         /// Names of users. `'*'` stands for every client that has an identity.
-        "users": ["string"],
+        Users = "users": ["string"],
         /// Names of groups. Requires `proxy.groups_header`.
-        "groups": ["string"],
+        Groups = "groups": ["string"],
         /// The permissions.
-        "may": ["string"] => required(),
+        May = "may": ["string"] => required(),
         /// Labels and their values, such as `{team: [db]}`, to which `silence` and `acknowledge`
         /// are limited.
-        "scope": {["string"]},
+        Scope = "scope": {["string"]},
         /// Names of the schedules to which `override` is limited. Beside a `scope`, `check-config`
         /// requires it.
-        "schedules": ["string"] => or_derived("all schedules"),
+        Schedules = "schedules": ["string"] => or_derived("all schedules"),
     }
 }
 
@@ -240,14 +240,14 @@ fn read_grant(
 ) -> Result<(), Abort> {
     let (mut users, mut groups) = (Vec::new(), Vec::new());
     let mut grant = Grant { may: Permissions::default(), scope: None, schedules: None };
-    at.fields(GrantKeys::NAMES, |key, at| match key {
-        "users" => each(&at, |at, name| user_name(at, name).map(|name| users.push(name))),
-        "groups" => each(&at, |at, name| {
+    at.section(|key: GrantKey, at| match key {
+        GrantKey::Users => each(&at, |at, name| user_name(at, name).map(|name| users.push(name))),
+        GrantKey::Groups => each(&at, |at, name| {
             all_groups.push((name.into(), at.source_location()));
             user_name(at, name).map(|name| groups.push(name))
         }),
-        "may" => read_permissions(&at).map(|may| grant.may = may),
-        "schedules" => {
+        GrantKey::May => read_permissions(&at).map(|may| grant.may = may),
+        GrantKey::Schedules => {
             let names = grant.schedules.insert(BTreeSet::new());
             each(&at, |at, name| {
                 all_schedules.push((name.into(), super::text::location(at)));
@@ -255,7 +255,7 @@ fn read_grant(
                 Ok(())
             })
         }
-        _ => read_scope(&at).map(|scope| grant.scope = Some(scope)),
+        GrantKey::Scope => read_scope(&at).map(|scope| grant.scope = Some(scope)),
     })?;
     let error = "the grant names nobody; add users or groups";
     require(at, !users.is_empty() || !groups.is_empty(), error)?;

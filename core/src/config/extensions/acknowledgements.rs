@@ -15,22 +15,26 @@ use crate::{
 keys! {
     /// The durations of acknowledgements. If only one key is set, the default of the other gives
     /// way to it.
-    pub(super) AcknowledgementKeys as "acknowledgement_settings" {
+    pub(super) AcknowledgementKey as "acknowledgement_settings" {
         /// Duration of an acknowledgement that does not give one. Cannot be 0.
-        "duration": "duration" => or_duration(ACKNOWLEDGEMENT_DURATION),
+        Duration = "duration": "duration" => or_duration(ACKNOWLEDGEMENT_DURATION),
         /// Longest duration that an acknowledgement may give. Cannot be 0.
-        "max_duration": "duration" => or_duration(ACKNOWLEDGEMENT_DURATION_MAX),
+        MaxDuration = "max_duration": "duration" => or_duration(ACKNOWLEDGEMENT_DURATION_MAX),
     }
 }
 
 pub(super) fn read(at: &Cursor<'_>) -> Result<AcknowledgementSettings, Abort> {
     let (mut duration, mut max) = (None, None);
-    at.fields(AcknowledgementKeys::NAMES, |key, at| {
+    at.section(|key: AcknowledgementKey, at| {
         let value = read_duration(&at)?;
         if value.is_some_and(|it| it.is_zero()) {
-            return Err(at.fail(format!("{key} must not be zero; write for example 8h")));
+            let name = key.as_str();
+            return Err(at.fail(format!("{name} must not be zero; write for example 8h")));
         }
-        *(if key == "duration" { &mut duration } else { &mut max }) = value;
+        match key {
+            AcknowledgementKey::Duration => duration = value,
+            AcknowledgementKey::MaxDuration => max = value,
+        }
         Ok(())
     })?;
     // A default gives way to the setting that is written.

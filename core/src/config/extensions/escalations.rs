@@ -29,23 +29,23 @@ pub(super) struct Names {
 keys! {
     /// The steps that follow a notification. Acknowledged, muted and resolved alerts do not
     /// escalate.
-    pub(super) EscalationKeys as "escalation" {
+    pub(super) EscalationKey as "escalation" {
         /// Receiver of a route. The steps count from the time when its first notification of an
         /// alert was due.
-        "receiver": "string" => required(),
+        Receiver = "receiver": "string" => required(),
         /// Matchers that select the alerts that escalate; all must match.
-        "matchers": ["matcher"] => or_derived("all alerts"),
+        Matchers = "matchers": ["matcher"] => or_derived("all alerts"),
         /// The steps, from the earliest to the latest. Required without `repeat`.
-        "steps": [StepKeys],
+        Steps = "steps": [StepKey],
         /// Period with which the first notification and all steps recur. Must exceed the last
         /// `after`.
-        "repeat": "duration" => or_derived("never"),
+        Repeat = "repeat": "duration" => or_derived("never"),
         /// Whether each alert has its own escalation timer, or one timer runs for as long as the
         /// group has any unattended alert.
-        "per": "string" => or("alert").one_of(&["alert", "group"]),
+        Per = "per": "string" => or("alert").one_of(&["alert", "group"]),
         /// Whether the escalation, or one of its steps, is skipped with a warning while its
         /// receiver does not exist. Otherwise that is an error.
-        "optional": "boolean" => or(false),
+        Optional = "optional": "boolean" => or(false),
     }
 }
 
@@ -61,14 +61,16 @@ pub(super) fn read(
         let (mut repeat, mut is_per_group, mut is_optional) = (None, false, false);
         let mut step_names = Vec::new();
         let before = at.complaints();
-        at.fields(EscalationKeys::NAMES, |key, at| {
+        at.section(|key: EscalationKey, at| {
             match key {
-                "receiver" => receiver = read_name(&at),
-                "optional" => is_optional = at.boolean().unwrap_or_default(),
-                "repeat" => repeat = read_duration(&at)?,
-                "per" => is_per_group = read_per(&at)?,
-                "matchers" => add_matchers(&mut matchers, &at, context)?,
-                _ => _ = at.items(|_, at| add_step(&at, &mut steps, &mut step_names))?,
+                EscalationKey::Receiver => receiver = read_name(&at),
+                EscalationKey::Optional => is_optional = at.boolean().unwrap_or_default(),
+                EscalationKey::Repeat => repeat = read_duration(&at)?,
+                EscalationKey::Per => is_per_group = read_per(&at)?,
+                EscalationKey::Matchers => add_matchers(&mut matchers, &at, context)?,
+                EscalationKey::Steps => {
+                    _ = at.items(|_, at| add_step(&at, &mut steps, &mut step_names))?
+                }
             }
             Ok(())
         })?;
@@ -122,11 +124,11 @@ fn read_name(at: &Cursor<'_>) -> Option<Name> {
 
 keys! {
     /// One step of an escalation.
-    StepKeys as "escalation_step" {
+    StepKey as "escalation_step" {
         /// Time from the first notification to this step. Cannot be 0.
-        "after": "duration" => required(),
+        After = "after": "duration" => required(),
         /// Name of the receiver that is notified.
-        "receiver": "string" => required(),
+        Receiver = "receiver": "string" => required(),
     }
 }
 
@@ -137,10 +139,10 @@ fn add_step(
 ) -> Result<(), Abort> {
     let (mut after, mut receiver) = (None, None);
     let before = at.complaints();
-    at.fields(StepKeys::NAMES, |key, at| {
+    at.section(|key: StepKey, at| {
         match key {
-            "after" => after = read_duration(&at)?,
-            _ => receiver = read_name(&at),
+            StepKey::After => after = read_duration(&at)?,
+            StepKey::Receiver => receiver = read_name(&at),
         }
         Ok(())
     })?;

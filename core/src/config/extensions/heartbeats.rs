@@ -33,34 +33,34 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Heartbeats,
 keys! {
     /// A signal that must arrive regularly. A beat is `POST /api/v2/heartbeats/NAME`, or the post
     /// of a matching firing alert.
-    pub(super) HeartbeatKeys as "heartbeat" {
+    pub(super) HeartbeatKey as "heartbeat" {
         /// Unique name, which is the value of the label `heartbeat` of the alert.
-        "name": "string" => required(),
+        Name = "name": "string" => required(),
         /// Matchers that select the alerts whose posts are beats. Without them, no alert is a beat.
-        "matchers": ["matcher"],
+        Matchers = "matchers": ["matcher"],
         /// Label sets, such as `{cluster: eu}`, of which each needs its own beats and has its own
         /// alert.
-        "expect": [{"string"}],
+        Expect = "expect": [{"string"}],
         /// Longest time between two beats. Cannot be 0. `matchers` need it or `schedule`. Without
         /// either, only a reported failure raises the alert.
-        "timeout": "duration" => or_derived("none"),
+        Timeout = "timeout": "duration" => or_derived("none"),
         /// When the job runs, as five cron fields such as `30 2 * * 1-5`. Replaces `timeout`.
-        "schedule": "string",
+        Schedule = "schedule": "string",
         /// IANA time zone of `schedule`, such as `Europe/Berlin`.
-        "location": "string" => or_derived("UTC"),
+        Location = "location": "string" => or_derived("UTC"),
         /// How long after a time of `schedule` the beat may come. Cannot be 0.
-        "grace": "duration" => or_derived("1h"),
+        Grace = "grace": "duration" => or_derived("1h"),
         /// Further labels of the alert, such as `severity`.
-        "labels": {"string"},
+        Labels = "labels": {"string"},
         /// Further annotations of the alert, such as `runbook_url`. A `summary` or `description`
         /// precedes campana's own.
-        "annotations": {"string"},
+        Annotations = "annotations": {"string"},
         /// Case-sensitive strings, of which a request must have one in its body or query to be a
         /// beat. None can be empty.
-        "success_text": ["string"],
+        SuccessText = "success_text": ["string"],
         /// Case-sensitive strings that make a request a failure if its body or query has one, also
         /// beside a `success_text`. None can be empty.
-        "failure_text": ["string"],
+        FailureText = "failure_text": ["string"],
     }
 }
 
@@ -115,20 +115,19 @@ fn add_entry(
     let (mut matchers, mut sets) = (Vec::new(), Vec::new());
     let mut texts = ResultTexts::default();
     let before = at.complaints();
-    at.fields(HeartbeatKeys::NAMES, |key, at| {
+    at.section(|key: HeartbeatKey, at| {
         match key {
-            "name" => name = name::read(&at, "heartbeat", names)?,
-            "matchers" => add_matchers(&mut matchers, &at, context)?,
-            "expect" => sets = read_expect(&at, context)?,
-            "labels" => labels = read_labels(&at, context)?,
-            "success_text" => texts.success = read_texts(&at, key)?,
-            "failure_text" => texts.failure = read_texts(&at, key)?,
-            "annotations" => annotations = read_annotations(&at, context)?,
-            "timeout" => timing.timeout = read_wait(&at, key)?,
-            "schedule" => timing.schedule = Some(at.text().unwrap_or_default().into()),
-            "location" => timing.location = Some(read_zone(&at)?),
-            "grace" => timing.grace = read_wait(&at, key)?,
-            _ => unreachable!("{key} is declared, and needs a reader"),
+            HeartbeatKey::Name => name = name::read(&at, "heartbeat", names)?,
+            HeartbeatKey::Matchers => add_matchers(&mut matchers, &at, context)?,
+            HeartbeatKey::Expect => sets = read_expect(&at, context)?,
+            HeartbeatKey::Labels => labels = read_labels(&at, context)?,
+            HeartbeatKey::SuccessText => texts.success = read_texts(&at, key.as_str())?,
+            HeartbeatKey::FailureText => texts.failure = read_texts(&at, key.as_str())?,
+            HeartbeatKey::Annotations => annotations = read_annotations(&at, context)?,
+            HeartbeatKey::Timeout => timing.timeout = read_wait(&at, key.as_str())?,
+            HeartbeatKey::Schedule => timing.schedule = Some(at.text().unwrap_or_default().into()),
+            HeartbeatKey::Location => timing.location = Some(read_zone(&at)?),
+            HeartbeatKey::Grace => timing.grace = read_wait(&at, key.as_str())?,
         }
         Ok(())
     })?;

@@ -22,17 +22,17 @@ pub(super) type IntervalNames = Vec<(String, SourceLocation)>;
 
 keys! {
     /// Mutes alerts like a silence, during time intervals of the main file.
-    pub(super) WindowKeys as "maintenance_window" {
+    pub(super) WindowKey as "maintenance_window" {
         /// Unique name.
-        "name": "string" => required(),
+        Name = "name": "string" => required(),
         /// Matchers that select the muted alerts. At least one must not match the empty string.
-        "matchers": ["matcher"] => required(),
+        Matchers = "matchers": ["matcher"] => required(),
         /// Names of the time intervals in which the window mutes.
-        "during": ["string"] => or_derived("always"),
+        During = "during": ["string"] => or_derived("always"),
         /// RFC 3339 timestamp from which the window mutes nothing. A plain date means 00:00 UTC.
-        "until": "string" => or_derived("no end"),
+        Until = "until": "string" => or_derived("no end"),
         /// Reason for the window, shown in the web UI.
-        "comment": "string",
+        Comment = "comment": "string",
     }
 }
 
@@ -47,13 +47,13 @@ pub(super) fn read(
         let (mut name, mut matchers, mut during) = (None, Vec::new(), Vec::new());
         let (mut until, mut comment) = (None, Arc::default());
         let before = at.complaints();
-        at.fields(WindowKeys::NAMES, |key, at| {
+        at.section(|key: WindowKey, at| {
             match key {
-                "name" => name = name::read(&at, "maintenance window", &mut names)?,
-                "matchers" => add_matchers(&mut matchers, &at, context)?,
-                "during" => during = read_during(&at, intervals, "mute")?,
-                "until" => until = Some(read_until(&at)?),
-                _ => comment = at.text().unwrap_or_default().into(),
+                WindowKey::Name => name = name::read(&at, "maintenance window", &mut names)?,
+                WindowKey::Matchers => add_matchers(&mut matchers, &at, context)?,
+                WindowKey::During => during = read_during(&at, intervals, "mute")?,
+                WindowKey::Until => until = Some(read_until(&at)?),
+                WindowKey::Comment => comment = at.text().unwrap_or_default().into(),
             }
             Ok(())
         })?;

@@ -49,31 +49,31 @@ pub(super) struct Sections {
 
 keys! {
     /// Somebody who can be on call.
-    pub(super) PersonKeys as "person" {
+    pub(super) PersonKey as "person" {
         /// Unique name. Replies from the person's channels are recorded under it.
-        "name": "string" => required(),
+        Name = "name": "string" => required(),
         /// The person's channels: a name of your choice, such as `push`, and its receiver.
-        "via": {"string"} => required(),
+        Via = "via": {"string"} => required(),
         /// Periods in which the following person of each rotation takes their turns.
-        "away": [absence::AbsenceKeys],
+        Away = "away": [absence::AbsenceKey],
         /// IANA time zone that defines the person's nights in reports. Cannot be `Local`.
-        "location": "string" => or_derived("that of the report"),
+        Location = "location": "string" => or_derived("that of the report"),
     }
 }
 
 keys! {
     /// Who is on call: the person of the newest override, or else of the last active rotation.
-    pub(super) ScheduleKeys as "schedule" {
+    pub(super) ScheduleKey as "schedule" {
         /// Unique name.
-        "name": "string" => required(),
+        Name = "name": "string" => required(),
         /// IANA time zone of the rotations, such as `Europe/Berlin`. Cannot be `Local`.
-        "location": "string" => required(),
+        Location = "location": "string" => required(),
         /// Name of the receiver that is notified while nobody is on call.
-        "fallback": "string" => required(),
+        Fallback = "fallback": "string" => required(),
         /// The rotations. A later one takes precedence, so list those with `during` last.
-        "rotations": [rotation::RotationKeys] => required(),
+        Rotations = "rotations": [rotation::RotationKey] => required(),
         /// Channel on which a person gets a list of the open alerts when their shift begins.
-        "handoff_via": "string" => or_derived("no message"),
+        HandoffVia = "handoff_via": "string" => or_derived("no message"),
     }
 }
 
@@ -81,18 +81,17 @@ impl Sections {
     pub(super) fn read_person(&mut self, at: &Cursor<'_>) -> Result<(), Abort> {
         let (mut name, mut via) = (Arc::<str>::default(), BTreeMap::new());
         let (mut away, mut location, before) = (Vec::new(), None, at.complaints());
-        at.fields(PersonKeys::NAMES, |key, at| {
+        at.section(|key: PersonKey, at| {
             match key {
-                "name" => name = at.text().unwrap_or_default().into(),
-                "away" => away = absence::read(&at)?,
-                "location" => location = Some(read_zone(&at)?),
-                "via" => {
+                PersonKey::Name => name = at.text().unwrap_or_default().into(),
+                PersonKey::Away => away = absence::read(&at)?,
+                PersonKey::Location => location = Some(read_zone(&at)?),
+                PersonKey::Via => {
                     at.entries(|channel, at| {
                         via.insert(Arc::from(channel), self.read_receiver(&at));
                         Ok(())
                     })?;
                 }
-                _ => {}
             }
             Ok(())
         })?;
@@ -133,13 +132,15 @@ impl Sections {
         let (mut name, mut zone, mut fallback, mut handoff) = (None, None, None, None);
         let (mut rotations, mut locations, mut members) = (Vec::new(), Vec::new(), Vec::new());
         let (before, mut intervals) = (at.complaints(), IntervalNames::new());
-        at.fields(ScheduleKeys::NAMES, |key, at| {
+        at.section(|key: ScheduleKey, at| {
             match key {
-                "name" => name = name::read(&at, "schedule", names)?,
-                "location" => zone = Some(read_zone(&at)?),
-                "fallback" => fallback = Some(self.read_receiver(&at)),
-                "handoff_via" => handoff = at.text().map(|it| (Arc::from(it), location(&at))),
-                _ => {
+                ScheduleKey::Name => name = name::read(&at, "schedule", names)?,
+                ScheduleKey::Location => zone = Some(read_zone(&at)?),
+                ScheduleKey::Fallback => fallback = Some(self.read_receiver(&at)),
+                ScheduleKey::HandoffVia => {
+                    handoff = at.text().map(|it| (Arc::from(it), location(&at)))
+                }
+                ScheduleKey::Rotations => {
                     at.items(|_, at| {
                         rotations.extend(rotation::read(&at, &mut members, &mut intervals)?);
                         locations.push(location(&at));

@@ -36,24 +36,24 @@ pub struct Side {
 keys! {
     /// Mutes target alerts while a source alert fires. An alert that matches both sides is not
     /// inhibited by an alert that also matches both sides.
-    pub(super) RuleKeys as "inhibit_rule" {
+    pub(super) RuleKey as "inhibit_rule" {
         /// Name that identifies the rule in recorded events.
-        "name": "string",
+        Name = "name": "string",
         /// Deprecated; use `source_matchers`. Labels that must have exactly these values.
-        "source_match": {"string"},
+        SourceMatch = "source_match": {"string"},
         /// Deprecated; use `source_matchers`. Labels that must match these regular expressions.
-        "source_match_re": {"string"},
+        SourceMatchRe = "source_match_re": {"string"},
         /// Matchers that select the inhibiting alerts; all must match.
-        "source_matchers": ["matcher"],
+        SourceMatchers = "source_matchers": ["matcher"],
         /// Deprecated; use `target_matchers`. Labels that must have exactly these values.
-        "target_match": {"string"},
+        TargetMatch = "target_match": {"string"},
         /// Deprecated; use `target_matchers`. Labels that must match these regular expressions.
-        "target_match_re": {"string"},
+        TargetMatchRe = "target_match_re": {"string"},
         /// Matchers that select the muted alerts; all must match.
-        "target_matchers": ["matcher"],
+        TargetMatchers = "target_matchers": ["matcher"],
         /// Labels that must have the same value in source and target. A label that both lack counts
         /// as equal.
-        "equal": ["string"],
+        Equal = "equal": ["string"],
     }
 }
 
@@ -63,17 +63,16 @@ keys! {
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<InhibitRule, Abort> {
     let mut rule = InhibitRule::default();
-    at.fields(RuleKeys::NAMES, |key, at| {
+    at.section(|key: RuleKey, at| {
         match key {
-            "name" => rule.name = at.text().unwrap_or_default().to_owned(),
-            "source_match" => add_pairs(&mut rule.source.equal, equal_map(&at)?, &at),
-            "source_match_re" => add_pairs(&mut rule.source.regex, regex_map(&at)?, &at),
-            "source_matchers" => add_matchers(&mut rule.source.matchers, &at, context)?,
-            "target_match" => add_pairs(&mut rule.target.equal, equal_map(&at)?, &at),
-            "target_match_re" => add_pairs(&mut rule.target.regex, regex_map(&at)?, &at),
-            "target_matchers" => add_matchers(&mut rule.target.matchers, &at, context)?,
-            "equal" => rule.equal = label_names(&at, context, "equal")?,
-            _ => {}
+            RuleKey::Name => rule.name = at.text().unwrap_or_default().to_owned(),
+            RuleKey::SourceMatch => add_pairs(&mut rule.source.equal, equal_map(&at)?, &at),
+            RuleKey::SourceMatchRe => add_pairs(&mut rule.source.regex, regex_map(&at)?, &at),
+            RuleKey::SourceMatchers => add_matchers(&mut rule.source.matchers, &at, context)?,
+            RuleKey::TargetMatch => add_pairs(&mut rule.target.equal, equal_map(&at)?, &at),
+            RuleKey::TargetMatchRe => add_pairs(&mut rule.target.regex, regex_map(&at)?, &at),
+            RuleKey::TargetMatchers => add_matchers(&mut rule.target.matchers, &at, context)?,
+            RuleKey::Equal => rule.equal = label_names(&at, context, "equal")?,
         }
         Ok(())
     })?;

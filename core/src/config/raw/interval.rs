@@ -29,11 +29,11 @@ pub struct Interval {
 
 keys! {
     /// A named schedule, such as business hours or a maintenance window.
-    pub(super) IntervalKeys as "time_interval" {
+    pub(super) IntervalKey as "time_interval" {
         /// Unique name that routes refer to.
-        "name": "string" => required(),
+        Name = "name": "string" => required(),
         /// The periods of the schedule. It is active during any of them.
-        "time_intervals": [PeriodKeys],
+        TimeIntervals = "time_intervals": [PeriodKey],
     }
 }
 
@@ -51,15 +51,16 @@ pub fn read_all(
         let mut interval =
             Interval { spot: item.source_location(), name: String::new(), specs: Vec::new() };
         let before = item.complaints();
-        item.fields(IntervalKeys::NAMES, |key, at| {
-            if key == "name" {
-                interval.name = at.text().unwrap_or_default().to_owned();
-                return Ok(());
+        item.section(|key: IntervalKey, at| {
+            match key {
+                IntervalKey::Name => interval.name = at.text().unwrap_or_default().to_owned(),
+                IntervalKey::TimeIntervals => {
+                    at.items(|_, item| {
+                        interval.specs.push(read_spec(&item, context)?);
+                        Ok(())
+                    })?;
+                }
             }
-            at.items(|_, item| {
-                interval.specs.push(read_spec(&item, context)?);
-                Ok(())
-            })?;
             Ok(())
         })?;
         // Null gives an interval without a name, which no route can refer to.
@@ -75,20 +76,20 @@ pub fn read_all(
 keys! {
     /// A recurring period. A moment is inside it if it matches every key that is set. Ranges are
     /// written `first:last` and include both ends.
-    PeriodKeys as "time_period" {
+    PeriodKey as "time_period" {
         /// Times of day.
-        "times": [TimeRangeKeys],
+        Times = "times": [TimeRangeKey],
         /// English day names or ranges, such as `monday:friday`.
-        "weekdays": ["string"],
+        Weekdays = "weekdays": ["string"],
         /// Days or ranges, such as `1:5`. Negative days count from the end of the month: `-1` is
         /// the last day.
-        "days_of_month": ["string"],
+        DaysOfMonth = "days_of_month": ["string"],
         /// English month names, numbers from 1 to 12, or ranges, such as `january:march`.
-        "months": ["string"],
+        Months = "months": ["string"],
         /// Years or ranges, such as `2026:2028`.
-        "years": ["string"],
+        Years = "years": ["string"],
         /// Time zone: an IANA name such as `Europe/Berlin`, or `Local` for the zone of the host.
-        "location": "string" => or("UTC"),
+        Location = "location": "string" => or("UTC"),
     }
 }
 
@@ -98,9 +99,9 @@ keys! {
 /// A value is invalid; parsing stops at the first one.
 pub fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
     let mut spec = Spec::default();
-    at.fields(PeriodKeys::NAMES, |key, at| {
+    at.section(|key: PeriodKey, at| {
         match key {
-            "times" => {
+            PeriodKey::Times => {
                 let mut times = Vec::new();
                 if at.items(|_, item| {
                     times.extend(read_time(&item)?);
@@ -109,9 +110,9 @@ pub fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> 
                     spec.times = Some(times);
                 }
             }
-            "weekdays" => spec.weekdays = ranges(&at, parse_weekday_range)?,
-            "days_of_month" => spec.days_of_month = ranges(&at, parse_day_of_month_range)?,
-            "months" => {
+            PeriodKey::Weekdays => spec.weekdays = ranges(&at, parse_weekday_range)?,
+            PeriodKey::DaysOfMonth => spec.days_of_month = ranges(&at, parse_day_of_month_range)?,
+            PeriodKey::Months => {
                 spec.months = ranges(&at, parse_month_range)?;
                 let items = spec.months.iter().flat_map(|_| at.texts().unwrap_or_default());
                 for item in items {
@@ -122,8 +123,8 @@ pub fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> 
                     }
                 }
             }
-            "years" => spec.years = ranges(&at, parse_year_range)?,
-            _ => {
+            PeriodKey::Years => spec.years = ranges(&at, parse_year_range)?,
+            PeriodKey::Location => {
                 let Some(name) = at.text() else { return Ok(()) };
                 let zone = parse_location(name).map_err(|error| {
                     at.fail(format!("{error}; write an IANA name such as Europe/Berlin"))
@@ -138,11 +139,11 @@ pub fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> 
 
 keys! {
     /// A range of times within one day. A period that crosses midnight needs two ranges.
-    TimeRangeKeys as "time_range" {
+    TimeRangeKey as "time_range" {
         /// Start as `HH:MM`, inclusive.
-        "start_time": "string" => required(),
+        StartTime = "start_time": "string" => required(),
         /// End as `HH:MM`, exclusive, up to `24:00`.
-        "end_time": "string" => required(),
+        EndTime = "end_time": "string" => required(),
     }
 }
 
@@ -153,9 +154,12 @@ fn read_time(at: &Cursor<'_>) -> Result<Option<TimeRange>, Abort> {
     let mut start = "";
     let mut end = "";
     let before = at.complaints();
-    at.fields(TimeRangeKeys::NAMES, |key, at| {
+    at.section(|key: TimeRangeKey, at| {
         let text = at.text().unwrap_or_default();
-        *(if key == "start_time" { &mut start } else { &mut end }) = text;
+        match key {
+            TimeRangeKey::StartTime => start = text,
+            TimeRangeKey::EndTime => end = text,
+        }
         Ok(())
     })?;
     if at.complaints() > before {

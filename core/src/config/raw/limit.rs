@@ -33,21 +33,21 @@ pub(crate) struct Limit {
 
 keys! {
     /// Limits the firing notifications of each integration. The excess is sent in summaries.
-    pub(super) LimitKeys as "limit" {
+    pub(super) LimitKey as "limit" {
         /// Number of notifications that are sent individually, from 1 to 100000.
-        "notifications": "unsigned" => required().campana_only(),
+        Notifications = "notifications": "unsigned" => required().campana_only(),
         /// Length of the sliding window. Cannot be 0.
-        "per": "duration" => required().campana_only(),
+        Per = "per": "duration" => required().campana_only(),
     }
 }
 
 impl Limit {
     pub(super) fn read(at: &Cursor<'_>) -> Result<Self, Abort> {
         let (mut limit, before) = (Self::default(), at.complaints());
-        at.fields(LimitKeys::NAMES, |key, at| {
+        at.section(|key: LimitKey, at| {
             match key {
-                "notifications" => limit.notifications = at.unsigned().unwrap_or_default(),
-                _ => limit.per = read_duration(&at)?.unwrap_or_default(),
+                LimitKey::Notifications => limit.notifications = at.unsigned().unwrap_or_default(),
+                LimitKey::Per => limit.per = read_duration(&at)?.unwrap_or_default(),
             }
             Ok(())
         })?;

@@ -8,24 +8,24 @@ use crate::{
 
 keys! {
     /// Notifies the person who is on call at each attempt, or the fallback of the schedule.
-    pub(super) OnCallKeys as "on_call" {
+    pub(super) OnCallKey as "on_call" {
         /// Name of a schedule of the extensions file.
-        "schedule": "string" => required().campana_only(),
+        Schedule = "schedule": "string" => required().campana_only(),
         /// Name of the channel. Everybody in the schedule's rotations must have it.
-        "via": "string" => required().campana_only(),
+        Via = "via": "string" => required().campana_only(),
         /// Whether to notify the following person of the rotation instead.
-        "next": "boolean" => or(false).campana_only(),
+        Next = "next": "boolean" => or(false).campana_only(),
     }
 }
 
 pub(super) fn read(at: &Cursor<'_>) -> Result<OnCallTarget, Abort> {
     let mut target = OnCallTarget { schedule: "".into(), via: "".into(), next: false };
     let before = at.complaints();
-    at.fields(OnCallKeys::NAMES, |key, at| {
+    at.section(|key: OnCallKey, at| {
         match key {
-            "schedule" => target.schedule = at.text().unwrap_or_default().into(),
-            "via" => target.via = at.text().unwrap_or_default().into(),
-            _ => target.next = at.boolean().unwrap_or_default(),
+            OnCallKey::Schedule => target.schedule = at.text().unwrap_or_default().into(),
+            OnCallKey::Via => target.via = at.text().unwrap_or_default().into(),
+            OnCallKey::Next => target.next = at.boolean().unwrap_or_default(),
         }
         Ok(())
     })?;

@@ -10,12 +10,12 @@ use core::time::Duration;
 
 use super::{
     fields::text_map,
-    limit::{Limit, LimitKeys},
-    on_call::{self, OnCallKeys},
+    limit::{Limit, LimitKey},
+    on_call::{self, OnCallKey},
 };
 use crate::{
     config::resolve::FALLBACK_AFTER,
-    notify::{Kind, integration::IntegrationKeys, notice},
+    notify::{Kind, integration::ListKey, notice},
     on_call::OnCallTarget,
     schema::{Context, keys, read_duration},
     yaml::{Abort, Cursor, Problem, decode::SourceLocation},
@@ -131,31 +131,31 @@ impl Receiver {
 keys! {
     /// A named destination. Each of its integrations gets every notification. A receiver without
     /// integrations discards its alerts.
-    pub(crate) ReceiverKeys as "receiver" {
+    pub(crate) ReceiverKey as "receiver" {
         /// Unique name that routes refer to.
-        "name": "string" => required(),
+        Name = "name": "string" => required(),
         /// Labels by which API clients can filter receivers. The label `name` is added
         /// automatically.
-        "labels": {"string"},
-        ..IntegrationKeys,
+        Labels = "labels": {"string"},
+        ..Integrations(ListKey),
         /// The schedule whose person on call is notified, besides the receiver's own integrations.
-        "on_call": OnCallKeys => campana_only(),
+        OnCall = "on_call": OnCallKey => campana_only(),
         /// Fallback receiver for alerts that this receiver cannot deliver.
-        "on_failure": OnFailureKeys => campana_only(),
+        OnFailure = "on_failure": OnFailureKey => campana_only(),
         /// Whether a delivered alert gets its resolved notification even if it is silenced,
         /// inhibited or muted by then.
-        "resolve_muted": "boolean" => or(true).campana_only(),
+        ResolveMuted = "resolve_muted": "boolean" => or(true).campana_only(),
         /// Limit on firing notifications, above which they are summarized. Not available with
         /// webhooks, PagerDuty, Opsgenie, Jira, VictorOps and incident.io.
-        "limit": LimitKeys => campana_only(),
+        Limit = "limit": LimitKey => campana_only(),
         /// Whether an SMS with the code, Pushover's Acknowledge, or a check mark reaction in Slack
         /// or Matrix acknowledges the alerts of a message.
-        "acknowledge_by_reply": "boolean" => or(false).campana_only(),
+        AcknowledgeByReply = "acknowledge_by_reply": "boolean" => or(false).campana_only(),
         /// Whether the receiver gets a quiet message that names who has acknowledged its alerts.
-        "notify_acknowledged": "boolean" => or(false).campana_only(),
+        NotifyAcknowledged = "notify_acknowledged": "boolean" => or(false).campana_only(),
         /// Only in the extensions file: whether this entry is skipped with a warning while the main
         /// file lacks the receiver.
-        "optional": "boolean" => or(false).campana_only(),
+        Optional = "optional": "boolean" => or(false).campana_only(),
     }
 }
 
@@ -170,25 +170,28 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
         return Ok(receiver);
     }
     let before = at.complaints();
-    at.fields(ReceiverKeys::NAMES, |key, at| {
+    at.section(|key: ReceiverKey, at| {
         match key {
-            "name" => receiver.name = at.text().unwrap_or_default().to_owned(),
-            "labels" => receiver.labels = text_map(&at)?,
-            "on_call" | "on_failure" | "limit" if at.node.is_null() => {}
-            "on_call" => {
+            ReceiverKey::Name => receiver.name = at.text().unwrap_or_default().to_owned(),
+            ReceiverKey::Labels => receiver.labels = text_map(&at)?,
+            ReceiverKey::OnCall | ReceiverKey::OnFailure | ReceiverKey::Limit
+                if at.node.is_null() => {}
+            ReceiverKey::OnCall => {
                 let value = on_call::read(&at)?;
                 receiver.on_call = Some(Located { value, spot: at.source_location() });
             }
-            "limit" => {
+            ReceiverKey::Limit => {
                 let value = Limit::read(&at)?;
                 receiver.limit = Some(Located { value, spot: at.source_location() });
             }
-            "on_failure" => receiver.on_failure = Some(read_on_failure(&at)?),
-            "acknowledge_by_reply" => receiver.acknowledge_by_reply = location_if_true(&at),
-            "notify_acknowledged" => receiver.notify_acknowledged = location_if_true(&at),
-            "optional" => receiver.is_optional = at.boolean().unwrap_or_default(),
-            "resolve_muted" => receiver.resolve_muted = at.boolean(),
-            list => {
+            ReceiverKey::OnFailure => receiver.on_failure = Some(read_on_failure(&at)?),
+            ReceiverKey::AcknowledgeByReply => {
+                receiver.acknowledge_by_reply = location_if_true(&at)
+            }
+            ReceiverKey::NotifyAcknowledged => receiver.notify_acknowledged = location_if_true(&at),
+            ReceiverKey::Optional => receiver.is_optional = at.boolean().unwrap_or_default(),
+            ReceiverKey::ResolveMuted => receiver.resolve_muted = at.boolean(),
+            ReceiverKey::Integrations(list) => {
                 at.items(|_, item| read_entry(list, &item, context, &mut receiver.entries))?;
             }
         }
@@ -208,22 +211,23 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
 keys! {
     /// Sends alerts to a fallback receiver if no integration of their own receiver has delivered
     /// them in time.
-    OnFailureKeys as "on_failure" {
+    OnFailureKey as "on_failure" {
         /// Name of the fallback receiver. Fallback receivers must not form a cycle.
-        "receiver": "string" => required().campana_only(),
+        Receiver = "receiver": "string" => required().campana_only(),
         /// How long an alert may stay undelivered before the fallback receiver gets it.
-        "after": "duration" => or_duration(FALLBACK_AFTER).campana_only(),
+        After = "after": "duration" => or_duration(FALLBACK_AFTER).campana_only(),
     }
 }
 
 fn read_on_failure(at: &Cursor<'_>) -> Result<OnFailure, Abort> {
     let mut on_failure = OnFailure { spot: at.source_location(), ..OnFailure::default() };
     let before = at.complaints();
-    at.fields(OnFailureKeys::NAMES, |key, at| {
-        if key == "receiver" {
-            on_failure.receiver = at.text().unwrap_or_default().to_owned();
-        } else {
-            on_failure.after = read_duration(&at)?;
+    at.section(|key: OnFailureKey, at| {
+        match key {
+            OnFailureKey::Receiver => {
+                on_failure.receiver = at.text().unwrap_or_default().to_owned()
+            }
+            OnFailureKey::After => on_failure.after = read_duration(&at)?,
         }
         Ok(())
     })?;
@@ -238,24 +242,23 @@ fn location_if_true(at: &Cursor<'_>) -> Option<SourceLocation> {
 }
 
 fn read_entry(
-    list: &str,
+    list: ListKey,
     at: &Cursor<'_>,
     context: &Context<'_>,
     entries: &mut Vec<Entry>,
 ) -> Result<(), Abort> {
     if at.node.is_null() {
-        let name = list.trim_end_matches("_configs");
+        let name = list.as_str().trim_end_matches("_configs");
         return Err(
             at.fail(format!("missing {name} config; give it settings or remove the element"))
         );
     }
     let before = at.complaints();
     match Kind::read(list, at, context) {
-        Some(Ok(kind)) => entries.push(Entry { spot: at.source_location(), kind }),
+        Ok(kind) => entries.push(Entry { spot: at.source_location(), kind }),
         // Validation may have failed only because a value had the wrong type, which is logged.
-        Some(Err(_)) if at.complaints() > before => {}
-        Some(Err(abort)) => return Err(abort),
-        None => {}
+        Err(_) if at.complaints() > before => {}
+        Err(abort) => return Err(abort),
     }
     Ok(())
 }

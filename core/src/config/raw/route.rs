@@ -57,40 +57,40 @@ keys! {
     /// and is handled by the current route if none does. A child inherits `receiver`, `group_by`,
     /// the three timers and `labels`; the defaults below apply to the root. The root route needs a
     /// `receiver` and cannot have matchers, time intervals or `continue`.
-    pub(super) RouteKeys as "route" {
+    pub(super) RouteKey as "route" {
         /// Name of the receiver that is notified.
-        "receiver": "string",
+        Receiver = "receiver": "string",
         /// Labels whose values define a group; each group gets its own notifications. `['...']`
         /// groups by all labels, and `[]` puts all alerts into one group.
-        "group_by": ["string"],
+        GroupBy = "group_by": ["string"],
         /// Deprecated; use `matchers`. Labels that must have exactly these values.
-        "match": {"string"},
+        Match = "match": {"string"},
         /// Deprecated; use `matchers`. Labels that must match these regular expressions.
-        "match_re": {"string"},
+        MatchRe = "match_re": {"string"},
         /// An alert enters this route if it satisfies all of these matchers.
-        "matchers": ["matcher"],
+        Matchers = "matchers": ["matcher"],
         /// Names of time intervals during which this route sends no notifications. Not inherited.
-        "mute_time_intervals": ["string"],
+        MuteTimeIntervals = "mute_time_intervals": ["string"],
         /// Names of time intervals outside of which this route sends no notifications. Not
         /// inherited.
-        "active_time_intervals": ["string"],
+        ActiveTimeIntervals = "active_time_intervals": ["string"],
         /// Whether an alert that matches this route is also tested against the following sibling
         /// routes.
-        "continue": "boolean" => or(false),
+        Continue = "continue": "boolean" => or(false),
         /// Child routes, tested in order.
-        "routes": [RouteKeys],
+        Routes = "routes": [RouteKey],
         /// Delay before the first notification of a new group, so that related and inhibiting
         /// alerts can arrive.
-        "group_wait": "duration" => or_duration(GROUP_WAIT),
+        GroupWait = "group_wait": "duration" => or_duration(GROUP_WAIT),
         /// Interval at which a group is checked for new and resolved alerts after its first
         /// notification. Cannot be 0.
-        "group_interval": "duration" => or_duration(GROUP_INTERVAL),
+        GroupInterval = "group_interval": "duration" => or_duration(GROUP_INTERVAL),
         /// Time after which an unchanged notification is sent again, rounded up to a multiple of
         /// `group_interval`. Cannot be 0.
-        "repeat_interval": "duration" => or_duration(REPEAT_INTERVAL),
+        RepeatInterval = "repeat_interval": "duration" => or_duration(REPEAT_INTERVAL),
         /// Values that templates read as `.RouteLabels`, merged with those of the parent route.
         /// They do not affect grouping.
-        "labels": {"string"} => templated(),
+        Labels = "labels": {"string"} => templated(),
     }
 }
 
@@ -100,23 +100,23 @@ keys! {
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Route, Abort> {
     let mut route = Route { spot: at.source_location(), ..Route::default() };
-    at.fields(RouteKeys::NAMES, |key, at| {
+    at.section(|key: RouteKey, at| {
         match key {
-            "receiver" => {
+            RouteKey::Receiver => {
                 route.receiver = at.text().unwrap_or_default().to_owned();
                 let line = at.node.line;
                 let column = at.node.column;
                 route.receiver_spot =
                     SourceLocation { line, column, path: route.spot.path.clone() };
             }
-            "group_by" => route.group_by = group_by(&at, context)?,
-            "match" => add_pairs(&mut route.equal, equal_map(&at)?, &at),
-            "match_re" => add_pairs(&mut route.regex, regex_map(&at)?, &at),
-            "matchers" => add_matchers(&mut route.matchers, &at, context)?,
-            "mute_time_intervals" => route.mute = interval_names(&at),
-            "active_time_intervals" => route.active = interval_names(&at),
-            "continue" => route.continues = at.boolean().unwrap_or(false),
-            "routes" => {
+            RouteKey::GroupBy => route.group_by = group_by(&at, context)?,
+            RouteKey::Match => add_pairs(&mut route.equal, equal_map(&at)?, &at),
+            RouteKey::MatchRe => add_pairs(&mut route.regex, regex_map(&at)?, &at),
+            RouteKey::Matchers => add_matchers(&mut route.matchers, &at, context)?,
+            RouteKey::MuteTimeIntervals => route.mute = interval_names(&at),
+            RouteKey::ActiveTimeIntervals => route.active = interval_names(&at),
+            RouteKey::Continue => route.continues = at.boolean().unwrap_or(false),
+            RouteKey::Routes => {
                 at.items(|_, item| {
                     if item.node.is_null() {
                         return Err(item.fail("a route is null; give it settings or remove it"));
@@ -125,10 +125,10 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Route, Abort> {
                     Ok(())
                 })?;
             }
-            "group_wait" => route.group_wait = read_duration(&at)?,
-            "group_interval" => route.group_interval = positive(&at, key)?,
-            "repeat_interval" => route.repeat_interval = positive(&at, key)?,
-            _ => route.labels = labels(&at, context)?,
+            RouteKey::GroupWait => route.group_wait = read_duration(&at)?,
+            RouteKey::GroupInterval => route.group_interval = positive(&at, key.as_str())?,
+            RouteKey::RepeatInterval => route.repeat_interval = positive(&at, key.as_str())?,
+            RouteKey::Labels => route.labels = labels(&at, context)?,
         }
         Ok(())
     })?;

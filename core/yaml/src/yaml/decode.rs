@@ -43,6 +43,15 @@ impl fmt::Display for Problem {
     }
 }
 
+/// An enum of the keys of a map with fixed keys.
+pub trait SectionKey: Sized {
+    /// The names of all keys, in the order in which an error lists them.
+    const NAMES: &[&str];
+
+    /// Returns the key with this name.
+    fn parse(name: &str) -> Option<Self>;
+}
+
 /// A validation error, which stops decoding and is reported alone.
 #[derive(Debug)]
 pub struct Abort(pub Box<Problem>);
@@ -217,6 +226,19 @@ impl<'a> Cursor<'a> {
             visit(name, self.value(key, value, &path))?;
         }
         Ok(())
+    }
+
+    /// As [`fields`](Self::fields), with the keys as an enum.
+    ///
+    /// # Errors
+    /// The first error that `visit` returns.
+    pub fn section<K: SectionKey>(
+        &self,
+        mut visit: impl FnMut(K, Self) -> Result<(), Abort>,
+    ) -> Result<(), Abort> {
+        self.fields(K::NAMES, |name, at| {
+            visit(K::parse(name).expect("only the listed names are visited"), at)
+        })
     }
 
     /// Visits the entries of a map with arbitrary keys; duplicate keys are collected as errors.

@@ -11,7 +11,7 @@ use alloc::{boxed::Box, format, string::ToString as _, sync::Arc, vec::Vec};
 pub use self::tls::OLD_VERSIONS;
 pub use self::tls::{read_tls, version};
 use self::{
-    proxy::{ProxyKeys, check_proxy, read_proxy},
+    proxy::{ProxyKey, check_proxy, read_proxy},
     value::{Pair, path, refuse_ref, value},
 };
 use super::{Auth, Header, OAuth2, TlsConfig};
@@ -22,9 +22,9 @@ use crate::{
 };
 
 type_names! {
-    HttpConfig => "http_config" with HttpKeys,
-    OAuth2 => "oauth2" with oauth2::OAuth2Keys,
-    TlsConfig => "tls_config" with tls::TlsKeys,
+    HttpConfig => "http_config" with HttpKey,
+    OAuth2 => "oauth2" with oauth2::OAuth2Key,
+    TlsConfig => "tls_config" with tls::TlsKey,
 }
 
 /// Headers that the client sets itself or derives from other settings.
@@ -68,27 +68,27 @@ pub fn read_oauth2(at: &Cursor<'_>, context: &Context<'_>) -> Result<OAuth2, Abo
 keys! {
     /// Settings of an HTTP client. At most one of `basic_auth`, `authorization`, `oauth2` and
     /// `bearer_token` may be set.
-    HttpKeys as "http_config" {
+    HttpKey as "http_config" {
         /// HTTP basic authentication.
-        "basic_auth": BasicAuthKeys,
+        BasicAuth = "basic_auth": BasicAuthKey,
         /// Credentials in the `Authorization` header, such as a bearer token.
-        "authorization": AuthorizationKeys,
+        Authorization = "authorization": AuthorizationKey,
         /// OAuth 2.0 authentication.
-        "oauth2": OAuth2,
+        OAuth2 = "oauth2": OAuth2,
         /// Deprecated; use `authorization`. Bearer token.
-        "bearer_token": "secret",
+        BearerToken = "bearer_token": "secret",
         /// File that contains the value of `bearer_token`. Set only one of the two.
-        "bearer_token_file": "path",
+        BearerTokenFile = "bearer_token_file": "path",
         /// TLS settings.
-        "tls_config": TlsConfig,
+        TlsConfig = "tls_config": TlsConfig,
         /// Whether HTTP redirects are followed.
-        "follow_redirects": "boolean" => or(HttpConfig::default().follow_redirects),
+        FollowRedirects = "follow_redirects": "boolean" => or(HttpConfig::default().follow_redirects),
         /// Whether the client may use HTTP/2. `campana-std` always uses HTTP/1.1.
-        "enable_http2": "boolean" => or(HttpConfig::default().enable_http2),
-        ..ProxyKeys,
+        EnableHttp2 = "enable_http2": "boolean" => or(HttpConfig::default().enable_http2),
+        ..Proxy(ProxyKey),
         /// Further request headers, by name. Headers that the client sets itself, such as
         /// `Authorization` and `Content-Type`, are rejected.
-        "http_headers": {HeaderKeys},
+        HttpHeaders = "http_headers": {HeaderKey},
     }
 }
 
@@ -106,23 +106,23 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<HttpConfig, Abort>
     let mut authorization = None;
     let mut bearer = Pair::default();
     let mut oauth2 = None;
-    at.fields(HttpKeys::NAMES, |key, at| {
+    at.section(|key: HttpKey, at| {
         match key {
-            "basic_auth" if !at.node.is_unset() => basic = Some(read_basic(&at, context)?),
-            "authorization" if !at.node.is_unset() => {
-                authorization = Some(read_authorization(&at, context)?);
-            }
-            "bearer_token" => bearer.inline = value(&at),
-            "bearer_token_file" => bearer.file = path(&at, context),
-            "tls_config" if !at.node.is_unset() => http.tls = Some(read_tls(&at, context)?),
-            "follow_redirects" => http.follow_redirects = at.boolean().unwrap_or_default(),
-            "enable_http2" => http.enable_http2 = at.boolean().unwrap_or_default(),
-            "oauth2" if !at.node.is_unset() => oauth2 = Some(oauth2::read(&at, context)?),
-            "http_headers" => {
+            HttpKey::BasicAuth | HttpKey::Authorization | HttpKey::TlsConfig | HttpKey::OAuth2
+                if at.node.is_unset() => {}
+            HttpKey::BasicAuth => basic = Some(read_basic(&at, context)?),
+            HttpKey::Authorization => authorization = Some(read_authorization(&at, context)?),
+            HttpKey::BearerToken => bearer.inline = value(&at),
+            HttpKey::BearerTokenFile => bearer.file = path(&at, context),
+            HttpKey::TlsConfig => http.tls = Some(read_tls(&at, context)?),
+            HttpKey::FollowRedirects => http.follow_redirects = at.boolean().unwrap_or_default(),
+            HttpKey::EnableHttp2 => http.enable_http2 = at.boolean().unwrap_or_default(),
+            HttpKey::OAuth2 => oauth2 = Some(oauth2::read(&at, context)?),
+            HttpKey::HttpHeaders => {
                 http.headers = read_headers(&at, context)?;
                 http.has_headers = !at.node.is_unset();
             }
-            _ => read_proxy(key, &at, &mut http.proxy)?,
+            HttpKey::Proxy(key) => read_proxy(key, &at, &mut http.proxy)?,
         }
         Ok(())
     })?;
@@ -194,32 +194,32 @@ fn auth(
 
 keys! {
     /// Credentials for HTTP basic authentication.
-    BasicAuthKeys as "basic_auth" {
+    BasicAuthKey as "basic_auth" {
         /// User name.
-        "username": "string",
+        Username = "username": "string",
         /// File that contains the value of `username`. Set only one of the two.
-        "username_file": "path",
+        UsernameFile = "username_file": "path",
         /// Not supported: a value is rejected. Use `username` or `username_file`.
-        "username_ref": "string",
+        UsernameRef = "username_ref": "string",
         /// Password.
-        "password": "secret",
+        Password = "password": "secret",
         /// File that contains the value of `password`. Set only one of the two.
-        "password_file": "path",
+        PasswordFile = "password_file": "path",
         /// Not supported: a value is rejected. Use `password` or `password_file`.
-        "password_ref": "string",
+        PasswordRef = "password_ref": "string",
     }
 }
 
 fn read_basic(at: &Cursor<'_>, context: &Context<'_>) -> Result<(Pair, Pair), Abort> {
     let mut username = Pair::default();
     let mut password = Pair::default();
-    at.fields(BasicAuthKeys::NAMES, |key, at| {
+    at.section(|key: BasicAuthKey, at| {
         match key {
-            "username" => username.inline = value(&at),
-            "username_file" => username.file = path(&at, context),
-            "password" => password.inline = value(&at),
-            "password_file" => password.file = path(&at, context),
-            _ => refuse_ref(&at),
+            BasicAuthKey::Username => username.inline = value(&at),
+            BasicAuthKey::UsernameFile => username.file = path(&at, context),
+            BasicAuthKey::Password => password.inline = value(&at),
+            BasicAuthKey::PasswordFile => password.file = path(&at, context),
+            BasicAuthKey::UsernameRef | BasicAuthKey::PasswordRef => refuse_ref(&at),
         }
         Ok(())
     })?;
@@ -228,28 +228,28 @@ fn read_basic(at: &Cursor<'_>, context: &Context<'_>) -> Result<(Pair, Pair), Ab
 
 keys! {
     /// The `Authorization` header of each request.
-    AuthorizationKeys as "authorization" {
+    AuthorizationKey as "authorization" {
         /// Authentication scheme. For `Basic`, use `basic_auth`.
-        "type": "string" => or("Bearer"),
+        Type = "type": "string" => or("Bearer"),
         /// The token or key that follows the scheme.
-        "credentials": "secret",
+        Credentials = "credentials": "secret",
         /// File that contains the value of `credentials`. Set only one of the two.
-        "credentials_file": "path",
+        CredentialsFile = "credentials_file": "path",
         /// Not supported: a value is rejected. Use `credentials` or `credentials_file`.
-        "credentials_ref": "string",
+        CredentialsRef = "credentials_ref": "string",
     }
 }
 
 fn read_authorization(at: &Cursor<'_>, context: &Context<'_>) -> Result<Authorization, Abort> {
     let mut read = Authorization::default();
-    at.fields(AuthorizationKeys::NAMES, |key, at| {
+    at.section(|key: AuthorizationKey, at| {
         match key {
-            "type" => {
+            AuthorizationKey::Type => {
                 read.kind = at.text().map(str::trim).filter(|t| !t.is_empty()).map(Arc::from);
             }
-            "credentials" => read.credentials.inline = value(&at),
-            "credentials_file" => read.credentials.file = path(&at, context),
-            _ => refuse_ref(&at),
+            AuthorizationKey::Credentials => read.credentials.inline = value(&at),
+            AuthorizationKey::CredentialsFile => read.credentials.file = path(&at, context),
+            AuthorizationKey::CredentialsRef => refuse_ref(&at),
         }
         Ok(())
     })?;
@@ -258,13 +258,13 @@ fn read_authorization(at: &Cursor<'_>, context: &Context<'_>) -> Result<Authoriz
 
 keys! {
     /// The values of one request header.
-    HeaderKeys as "http_header" {
+    HeaderKey as "http_header" {
         /// Literal values.
-        "values": ["string"],
+        Values = "values": ["string"],
         /// Values that are hidden when the configuration is shown.
-        "secrets": ["secret"],
+        Secrets = "secrets": ["secret"],
         /// Files that each contain one value.
-        "files": ["path"],
+        Files = "files": ["path"],
     }
 }
 
@@ -272,13 +272,13 @@ fn read_headers(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<(Arc<str>,
     let mut headers: Vec<(Arc<str>, Header)> = Vec::new();
     at.entries(|name, at| {
         let mut header = Header::default();
-        at.fields(HeaderKeys::NAMES, |key, at| {
+        at.section(|key: HeaderKey, at| {
             for item in at.texts().unwrap_or_default() {
                 let text = item.text().unwrap_or_default().to_string();
                 match key {
-                    "values" => header.values.push(Arc::from(text)),
-                    "secrets" => header.secrets.push(Secret::new(text)),
-                    _ => header.files.push(Arc::from(context.join(&text))),
+                    HeaderKey::Values => header.values.push(Arc::from(text)),
+                    HeaderKey::Secrets => header.secrets.push(Secret::new(text)),
+                    HeaderKey::Files => header.files.push(Arc::from(context.join(&text))),
                 }
             }
             Ok(())

@@ -39,16 +39,16 @@ impl JiraText {
 }
 
 crate::schema::type_names! {
-    JiraText => "jira_text" with FieldKeys,
+    JiraText => "jira_text" with FieldKey,
 }
 
 keys! {
     /// The long form of a Jira `summary` or `description`.
-    FieldKeys as "jira_field" {
+    FieldKey as "jira_field" {
         /// Text of the field.
-        "template": "string" => templated(),
+        Template = "template": "string" => templated(),
         /// Whether later notifications overwrite the field of an existing issue.
-        "enable_update": "boolean" => or(true),
+        EnableUpdate = "enable_update": "boolean" => or(true),
     }
 }
 
@@ -60,9 +60,9 @@ impl Field for JiraText {
             }
             return Ok(());
         }
-        at.fields(FieldKeys::NAMES, |key, at| match key {
-            "template" => self.template.read(&at, context),
-            _ => self.enable_update.read(&at, context),
+        at.section(|key: FieldKey, at| match key {
+            FieldKey::Template => self.template.read(&at, context),
+            FieldKey::EnableUpdate => self.enable_update.read(&at, context),
         })
     }
 

@@ -15,11 +15,11 @@ const PERIODS_MAX: usize = 500;
 
 keys! {
     /// A period in which a person is away. Times are on the local clock of each schedule.
-    pub(super) AbsenceKeys as "absence" {
+    pub(super) AbsenceKey as "absence" {
         /// Start of the absence, such as `2027-08-02T09:00`. A date alone means midnight.
-        "from": "string" => required(),
+        From = "from": "string" => required(),
         /// Time at which the person is back, written like `from`.
-        "until": "string" => required(),
+        Until = "until": "string" => required(),
     }
 }
 
@@ -36,8 +36,12 @@ pub(super) fn read(at: &Cursor<'_>) -> Result<Vec<Range<i64>>, Abort> {
 
 fn read_period(at: &Cursor<'_>) -> Result<Option<Range<i64>>, Abort> {
     let (mut from, mut until, before) = (None, None, at.complaints());
-    at.fields(AbsenceKeys::NAMES, |key, at| {
-        *(if key == "from" { &mut from } else { &mut until }) = Some(read_local_time(&at)?);
+    at.section(|key: AbsenceKey, at| {
+        let time = Some(read_local_time(&at)?);
+        match key {
+            AbsenceKey::From => from = time,
+            AbsenceKey::Until => until = time,
+        }
         Ok(())
     })?;
     match from.zip(until) {

@@ -24,18 +24,18 @@ const TURN_WEEKS_MAX: u64 = 53;
 
 keys! {
     /// People who take turns. Times are on the local clock of the schedule's `location`.
-    pub(super) RotationKeys as "rotation" {
+    pub(super) RotationKey as "rotation" {
         /// Start of the first person's turn, such as `2027-01-04T09:00` or `2027-01-04 09:00`.
-        "from": "string" => required(),
+        From = "from": "string" => required(),
         /// Length of a turn in whole hours, days or weeks.
-        "every": "duration" => required(),
+        Every = "every": "duration" => required(),
         /// Names of the people, in the order of their turns.
-        "people": ["string"] => required(),
+        People = "people": ["string"] => required(),
         /// Time from which the rotation is no longer active, written like `from`.
-        "until": "string" => or_derived("no end"),
+        Until = "until": "string" => or_derived("no end"),
         /// Names of the time intervals in which the rotation is active. Turns also pass outside of
         /// them.
-        "during": ["string"] => or_derived("always"),
+        During = "during": ["string"] => or_derived("always"),
     }
 }
 
@@ -65,13 +65,13 @@ pub(super) fn read(
     let (mut from, mut every, mut until) = (None, None, None);
     let (mut during, mut people) = (Vec::new(), Vec::new());
     let before = at.complaints();
-    at.fields(RotationKeys::NAMES, |key, at| {
+    at.section(|key: RotationKey, at| {
         match key {
-            "from" => from = Some(read_local_time(&at)?),
-            "until" => until = Some(read_local_time(&at)?),
-            "every" => every = Some(read_every(&at)?),
-            "during" => during = read_during(&at, intervals, "rotate")?,
-            _ => {
+            RotationKey::From => from = Some(read_local_time(&at)?),
+            RotationKey::Until => until = Some(read_local_time(&at)?),
+            RotationKey::Every => every = Some(read_every(&at)?),
+            RotationKey::During => during = read_during(&at, intervals, "rotate")?,
+            RotationKey::People => {
                 for item in at.texts().unwrap_or_default() {
                     let name = item.text().unwrap_or_default();
                     members.push((name.into(), location(&item)));

@@ -3,7 +3,7 @@
 use alloc::{sync::Arc, vec::Vec};
 
 use super::{
-    proxy::{ProxyKeys, check_proxy, read_proxy},
+    proxy::{ProxyKey, check_proxy, read_proxy},
     tls::read_tls,
     value::{Pair, path, refuse_ref, value},
 };
@@ -15,48 +15,48 @@ use crate::{
 
 keys! {
     /// Fetches OAuth 2.0 access tokens and renews them before they expire.
-    pub(super) OAuth2Keys as "oauth2" {
+    pub(super) OAuth2Key as "oauth2" {
         /// Client ID.
-        "client_id": "string" => required(),
+        ClientId = "client_id": "string" => required(),
         /// Client secret.
-        "client_secret": "secret",
+        ClientSecret = "client_secret": "secret",
         /// File that contains the value of `client_secret`. Set only one of the two.
-        "client_secret_file": "path",
+        ClientSecretFile = "client_secret_file": "path",
         /// Not supported: a value is rejected. Use `client_secret` or `client_secret_file`.
-        "client_secret_ref": "string",
+        ClientSecretRef = "client_secret_ref": "string",
         /// Key ID (`kid`) in the JWT header.
-        "client_certificate_key_id": "string",
+        ClientCertificateKeyId = "client_certificate_key_id": "string",
         /// RSA private key in PEM format that signs the JWT.
-        "client_certificate_key": "secret",
+        ClientCertificateKey = "client_certificate_key": "secret",
         /// File that contains the value of `client_certificate_key`. Set only one of the two.
-        "client_certificate_key_file": "path",
+        ClientCertificateKeyFile = "client_certificate_key_file": "path",
         /// Not supported: a value is rejected. Use `client_certificate_key` or
         /// `client_certificate_key_file`.
-        "client_certificate_key_ref": "string",
+        ClientCertificateKeyRef = "client_certificate_key_ref": "string",
         /// `client_credentials`, or `urn:ietf:params:oauth:grant-type:jwt-bearer` for the JWT
         /// bearer grant.
-        "grant_type": "string" => or("client_credentials"),
+        GrantType = "grant_type": "string" => or("client_credentials"),
         /// Algorithm that signs the JWT: `RS256`, `RS384` or `RS512`.
-        "signature_algorithm": "string" => or("RS256"),
+        SignatureAlgorithm = "signature_algorithm": "string" => or("RS256"),
         /// Issuer claim of the JWT.
-        "iss": "string" => or_derived("`client_id`"),
+        Iss = "iss": "string" => or_derived("`client_id`"),
         /// Audience claim of the JWT.
-        "audience": "string" => or_derived("`token_url`"),
+        Audience = "audience": "string" => or_derived("`token_url`"),
         /// Further claims of the JWT.
-        "claims": {"any"},
+        Claims = "claims": {"any"},
         /// Refresh token. With it, the refresh token grant is used.
-        "refresh_token": "secret" => campana_only(),
+        RefreshToken = "refresh_token": "secret" => campana_only(),
         /// File that contains the value of `refresh_token`. Set only one of the two.
-        "refresh_token_file": "path" => campana_only(),
+        RefreshTokenFile = "refresh_token_file": "path" => campana_only(),
         /// Scopes to request.
-        "scopes": ["string"],
+        Scopes = "scopes": ["string"],
         /// URL of the token endpoint.
-        "token_url": "string" => required(),
+        TokenUrl = "token_url": "string" => required(),
         /// Further form parameters of the token request.
-        "endpoint_params": {"string"},
+        EndpointParams = "endpoint_params": {"string"},
         /// TLS settings of the token request.
-        "tls_config": TlsConfig,
-        ..ProxyKeys,
+        TlsConfig = "tls_config": TlsConfig,
+        ..Proxy(ProxyKey),
     }
 }
 
@@ -70,31 +70,34 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<(OAuth2, [b
     let mut secret = Pair::default();
     let mut key = Pair::default();
     let mut refresh = Pair::default();
-    at.fields(OAuth2Keys::NAMES, |name, at| {
+    at.section(|name: OAuth2Key, at| {
         let text = |at: &Cursor<'_>| -> Arc<str> { at.text().unwrap_or_default().into() };
         match name {
-            "client_id" => read.client_id = text(&at),
-            "client_secret" => secret.inline = value(&at),
-            "client_secret_file" => secret.file = path(&at, context),
-            "client_certificate_key_id" => read.key_id = text(&at),
-            "client_certificate_key" => key.inline = value(&at),
-            "client_certificate_key_file" => key.file = path(&at, context),
-            "client_secret_ref" | "client_certificate_key_ref" => refuse_ref(&at),
-            "grant_type" => read.grant_type = text(&at),
-            "signature_algorithm" => read.signature_algorithm = text(&at),
-            "iss" => read.issuer = text(&at),
-            "audience" => read.audience = text(&at),
-            "claims" => {
+            OAuth2Key::ClientId => read.client_id = text(&at),
+            OAuth2Key::ClientSecret => secret.inline = value(&at),
+            OAuth2Key::ClientSecretFile => secret.file = path(&at, context),
+            OAuth2Key::ClientCertificateKeyId => read.key_id = text(&at),
+            OAuth2Key::ClientCertificateKey => key.inline = value(&at),
+            OAuth2Key::ClientCertificateKeyFile => key.file = path(&at, context),
+            OAuth2Key::ClientSecretRef | OAuth2Key::ClientCertificateKeyRef => refuse_ref(&at),
+            OAuth2Key::GrantType => read.grant_type = text(&at),
+            OAuth2Key::SignatureAlgorithm => read.signature_algorithm = text(&at),
+            OAuth2Key::Iss => read.issuer = text(&at),
+            OAuth2Key::Audience => read.audience = text(&at),
+            OAuth2Key::Claims => {
                 at.entries(|_, _| Ok(()))?;
                 read.claims.read(&at, context)?;
             }
-            "refresh_token" => refresh.inline = value(&at),
-            "refresh_token_file" => refresh.file = path(&at, context),
-            "scopes" => read.scopes = at.texts().unwrap_or_default().iter().map(text).collect(),
-            "token_url" => read.token_url = text(&at),
-            "endpoint_params" => read.endpoint_params = parameters(&at)?,
-            "tls_config" if !at.node.is_null() => read.tls = Some(read_tls(&at, context)?),
-            _ => read_proxy(name, &at, &mut read.proxy)?,
+            OAuth2Key::RefreshToken => refresh.inline = value(&at),
+            OAuth2Key::RefreshTokenFile => refresh.file = path(&at, context),
+            OAuth2Key::Scopes => {
+                read.scopes = at.texts().unwrap_or_default().iter().map(text).collect()
+            }
+            OAuth2Key::TokenUrl => read.token_url = text(&at),
+            OAuth2Key::EndpointParams => read.endpoint_params = parameters(&at)?,
+            OAuth2Key::TlsConfig if at.node.is_null() => {}
+            OAuth2Key::TlsConfig => read.tls = Some(read_tls(&at, context)?),
+            OAuth2Key::Proxy(name) => read_proxy(name, &at, &mut read.proxy)?,
         }
         Ok(())
     })?;

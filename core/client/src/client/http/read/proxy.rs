@@ -8,32 +8,36 @@ use crate::{
 
 keys! {
     /// The proxy keys of `http_config` and `oauth2`.
-    pub(super) ProxyKeys as "proxy" {
+    pub(super) ProxyKey as "proxy" {
         /// URL of an `http`, `https` or `socks5` proxy.
-        "proxy_url": "string",
+        ProxyUrl = "proxy_url": "string",
         /// Hosts, domains, IP addresses and CIDR ranges that bypass the proxy, separated by commas.
         /// Requires `proxy_url`.
-        "no_proxy": "string",
+        NoProxy = "no_proxy": "string",
         /// Whether to use `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`. Excludes `proxy_url` and
         /// `no_proxy`.
-        "proxy_from_environment": "boolean" => or(false),
+        ProxyFromEnvironment = "proxy_from_environment": "boolean" => or(false),
         /// Headers sent to the proxy in CONNECT requests.
-        "proxy_connect_header": {["secret"]},
+        ProxyConnectHeader = "proxy_connect_header": {["secret"]},
     }
 }
 
 /// Reads `key` if it is a proxy setting, and ignores it otherwise.
-pub(super) fn read_proxy(key: &str, at: &Cursor<'_>, proxy: &mut ProxyConfig) -> Result<(), Abort> {
+pub(super) fn read_proxy(
+    key: ProxyKey,
+    at: &Cursor<'_>,
+    proxy: &mut ProxyConfig,
+) -> Result<(), Abort> {
     match key {
-        "proxy_url" => {
+        ProxyKey::ProxyUrl => {
             if let Some(text) = at.text() {
                 let url = url::parse_any(text).map_err(|error| at.fail(error))?;
                 proxy.url = Some(Secret::new(url));
             }
         }
-        "no_proxy" => proxy.no_proxy = at.text().unwrap_or_default().into(),
-        "proxy_from_environment" => proxy.from_environment = at.boolean().unwrap_or(false),
-        "proxy_connect_header" => {
+        ProxyKey::NoProxy => proxy.no_proxy = at.text().unwrap_or_default().into(),
+        ProxyKey::ProxyFromEnvironment => proxy.from_environment = at.boolean().unwrap_or(false),
+        ProxyKey::ProxyConnectHeader => {
             at.entries(|name, at| {
                 let values = at.texts().unwrap_or_default();
                 let text = |at: &Cursor<'_>| Secret::new(at.text().unwrap_or_default());
@@ -42,7 +46,6 @@ pub(super) fn read_proxy(key: &str, at: &Cursor<'_>, proxy: &mut ProxyConfig) ->
             })?;
             proxy.connect_header.sort_by(|(a, _), (b, _)| a.cmp(b));
         }
-        _ => {}
     }
     Ok(())
 }

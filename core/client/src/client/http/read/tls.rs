@@ -15,33 +15,33 @@ pub const OLD_VERSIONS: &str = "campana does not support TLS 1.0 and 1.1";
 
 keys! {
     /// TLS settings of a client. A client certificate and its key must be set together.
-    pub(super) TlsKeys as "tls_config" {
+    pub(super) TlsKey as "tls_config" {
         /// CA certificates in PEM format that verify the server.
-        "ca": "string" => or_derived("the system's CAs"),
+        Ca = "ca": "string" => or_derived("the system's CAs"),
         /// File that contains the value of `ca`. Set only one of the two.
-        "ca_file": "path",
+        CaFile = "ca_file": "path",
         /// Not supported: a value is rejected. Use `ca` or `ca_file`.
-        "ca_ref": "string",
+        CaRef = "ca_ref": "string",
         /// Client certificate in PEM format, for mutual TLS.
-        "cert": "string",
+        Cert = "cert": "string",
         /// File that contains the value of `cert`. Set only one of the two.
-        "cert_file": "path",
+        CertFile = "cert_file": "path",
         /// Not supported: a value is rejected. Use `cert` or `cert_file`.
-        "cert_ref": "string",
+        CertRef = "cert_ref": "string",
         /// Private key of the client certificate, in PEM format.
-        "key": "secret",
+        Key = "key": "secret",
         /// File that contains the value of `key`. Set only one of the two.
-        "key_file": "path",
+        KeyFile = "key_file": "path",
         /// Not supported: a value is rejected. Use `key` or `key_file`.
-        "key_ref": "string",
+        KeyRef = "key_ref": "string",
         /// Name sent in SNI and expected in the server's certificate.
-        "server_name": "string" => or_derived("the host connected to"),
+        ServerName = "server_name": "string" => or_derived("the host connected to"),
         /// Whether to accept any server certificate without verification.
-        "insecure_skip_verify": "boolean" => or(false),
+        InsecureSkipVerify = "insecure_skip_verify": "boolean" => or(false),
         /// Minimum TLS version. campana never uses a version below 1.2.
-        "min_version": "string" => or("TLS12").one_of(TlsVersion::NAMES),
+        MinVersion = "min_version": "string" => or("TLS12").one_of(TlsVersion::NAMES),
         /// Maximum TLS version. Below 1.2, every connection fails.
-        "max_version": "string" => or("TLS13").one_of(TlsVersion::NAMES),
+        MaxVersion = "max_version": "string" => or("TLS13").one_of(TlsVersion::NAMES),
     }
 }
 
@@ -54,30 +54,30 @@ pub fn read_tls(at: &Cursor<'_>, context: &Context<'_>) -> Result<TlsConfig, Abo
     let mut cert = Pair::default();
     let mut key = Pair::default();
     let mut tls = TlsConfig::default();
-    at.fields(TlsKeys::NAMES, |name, at| {
+    at.section(|name: TlsKey, at| {
         match name {
-            "ca" => ca.inline = value(&at),
-            "ca_file" => ca.file = path(&at, context),
-            "cert" => cert.inline = value(&at),
-            "cert_file" => cert.file = path(&at, context),
-            "key" => key.inline = value(&at),
-            "key_file" => key.file = path(&at, context),
-            "server_name" => tls.server_name = value(&at),
-            "insecure_skip_verify" => tls.insecure_skip_verify = at.boolean().unwrap_or(false),
-            "min_version" => {
+            TlsKey::Ca => ca.inline = value(&at),
+            TlsKey::CaFile => ca.file = path(&at, context),
+            TlsKey::Cert => cert.inline = value(&at),
+            TlsKey::CertFile => cert.file = path(&at, context),
+            TlsKey::Key => key.inline = value(&at),
+            TlsKey::KeyFile => key.file = path(&at, context),
+            TlsKey::ServerName => tls.server_name = value(&at),
+            TlsKey::InsecureSkipVerify => tls.insecure_skip_verify = at.boolean().unwrap_or(false),
+            TlsKey::MinVersion => {
                 tls.min_version = version(&at)?;
                 if tls.min_version.is_some_and(|min| min < TlsVersion::Tls12) {
                     context.warn(&at, format!("{OLD_VERSIONS}; the server must offer TLS 1.2"));
                 }
             }
-            "max_version" => {
+            TlsKey::MaxVersion => {
                 tls.max_version = version(&at)?;
                 if tls.max_version.is_some_and(|max| max < TlsVersion::Tls12) {
                     let text = format!("{OLD_VERSIONS}, so every TLS connection will fail");
                     context.warn_missed_notifications(&at, text);
                 }
             }
-            _ => refuse_ref(&at),
+            TlsKey::CaRef | TlsKey::CertRef | TlsKey::KeyRef => refuse_ref(&at),
         }
         Ok(())
     })?;
