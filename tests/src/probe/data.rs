@@ -117,7 +117,7 @@ pub(super) fn template_data(request: &ProbeRequest) -> Result<template::Data, Fa
         templates: Set::new(),
         stored: Default::default(),
     };
-    Ok(render::template_data(&Data::new(&job, 0)))
+    Ok(render::template_data(&Data::new(&job)))
 }
 
 /// Returns the error with which the server would reject a posted alert, if any.

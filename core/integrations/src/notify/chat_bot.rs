@@ -51,7 +51,7 @@ pub(super) fn render_body(
     message: &str,
     body: impl Fn(&str, &str) -> String,
 ) -> Result<String, Outcome> {
-    let mut render = context.render(0).with_character_references();
+    let mut render = context.render().with_character_references();
     let title = render.message("title", title, &FieldFormat::line(Markup::Plain, TITLE_CHARS_MAX));
     let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
     let fits = |message: &str| body(&title, message).len() < BODY_BYTES_MAX;
@@ -64,7 +64,7 @@ pub(super) fn render_body(
 /// next flush. A retry whose content has changed gets another too, or the change would be lost.
 pub(super) fn message_id(context: &AttemptContext<'_>) -> String {
     let mut digest = Sha256::new().chain_update(context.digest());
-    for entry in Data::new(context.job, 0).alerts {
+    for entry in Data::new(context.job).alerts {
         digest.update(entry.hash.to_le_bytes());
         digest.update([u8::from(entry.resolved)]);
     }

@@ -33,21 +33,35 @@ pub struct Data<'a> {
     pub group_key: &'a str,
 }
 
+/// How many alerts a notification lists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum AlertLimit {
+    All,
+    AtMost(usize),
+}
+
+impl AlertLimit {
+    /// Interprets the key `max_alerts`, in which 0 means all.
+    pub(super) fn of_setting(max_alerts: u64) -> Self {
+        match usize::try_from(max_alerts) {
+            Ok(0) | Err(_) => Self::All,
+            Ok(max) => Self::AtMost(max),
+        }
+    }
+}
+
 impl<'a> Data<'a> {
-    /// Collects the data of a job, with at most `max_alerts` alerts; 0 means all.
-    ///
-    /// The limit is applied first: the status and the common labels and annotations reflect only
-    /// the remaining alerts.
-    pub fn new(job: &'a Job, max_alerts: u64) -> Self {
-        Self::with_news(job, max_alerts, &News::default())
+    /// Collects the data of a job, with all the alerts that its integration sends.
+    pub fn new(job: &'a Job) -> Self {
+        Self::limited(job, AlertLimit::All, &News::default())
     }
 
-    /// As [`new`](Self::new). The limit prefers the firing alerts that have joined the group.
-    pub(super) fn with_news(job: &'a Job, max_alerts: u64, news: &News) -> Self {
+    /// As [`new`](Self::new), with a limit, which prefers the firing alerts that have joined the
+    /// group. The status and the common labels and annotations reflect only the remaining alerts.
+    pub(super) fn limited(job: &'a Job, limit: AlertLimit, news: &News) -> Self {
         let mut alerts = sorted(job.sent_alerts());
         let mut truncated = 0;
-        if max_alerts > 0
-            && let Ok(max) = usize::try_from(max_alerts)
+        if let AlertLimit::AtMost(max) = limit
             && alerts.len() > max
         {
             truncated = (alerts.len() - max) as u64;

@@ -5,7 +5,11 @@ mod configured;
 use alloc::{borrow::Cow, collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 
 pub use self::configured::Destination;
-use super::{Integration, Job, Kind, Notification, data::Data, render::Render};
+use super::{
+    Integration, Job, Kind, News, Notification,
+    data::{AlertLimit, Data},
+    render::Render,
+};
 use crate::{
     client::{
         HttpConfig, Secret, SecretSource,
@@ -129,11 +133,11 @@ enum Extent {
 impl<'a> Identity<'a> {
     fn new(job: &'a Job, now: Timestamp) -> Self {
         // A template sees the same alerts as in the attempt.
-        let max_alerts = match &job.integration.kind {
-            Kind::Webhook(it) => it.max_alerts,
-            _ => 0,
+        let limit = match &job.integration.kind {
+            Kind::Webhook(webhook) => AlertLimit::of_setting(webhook.max_alerts),
+            _ => AlertLimit::All,
         };
-        let render = Render::new(Data::new(job, max_alerts), &job.templates, now);
+        let render = Render::new(Data::limited(job, limit, &News::default()), &job.templates, now);
         Self {
             render: Some(render),
             extent: Extent::Whole,

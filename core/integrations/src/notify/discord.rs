@@ -113,7 +113,7 @@ impl Service for DiscordConfig {
             }
             return Ok(outcome.into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         let form = FieldFormat::line(Markup::Plain, TITLE_MAX);
         let title = render.message("title", &self.title, &form);
         let form = FieldFormat::lines(Markup::Markdown, CONTENT_MAX);

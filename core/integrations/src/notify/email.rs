@@ -264,7 +264,7 @@ impl EmailConfig {
     }
 
     fn mail(&self, context: &AttemptContext<'_>) -> Result<Mail, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let from = render.text(&self.from);
         let mut lists = Vec::from([("to", render.text(&self.to))]);
         let headers = self.headers(context, &mut render, &mut lists);

@@ -275,7 +275,7 @@ mod tests {
     fn fallback(alerts: Vec<NotificationAlert>, error: &str, form: &FieldFormat) -> String {
         let kind = Kind::Webhook(WebhookConfig::default().into());
         let job = job(alerts, kind, HttpConfig::default());
-        write(&Data::new(&job, 0), "title", error, form)
+        write(&Data::new(&job), "title", error, form)
     }
 
     fn down(summary: &str) -> NotificationAlert {

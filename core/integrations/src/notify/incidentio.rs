@@ -10,6 +10,7 @@ use alloc::{
 use serde_json::Value as Json;
 
 use super::{
+    data::AlertLimit,
     data::Data,
     destination::Identity,
     json::Object,
@@ -111,7 +112,7 @@ impl Service for IncidentioConfig {
         if let [response, ..] = context.answers {
             return Ok(context.judge(response, &[], &detail(&response.body)).into());
         }
-        let mut render = context.render(self.max_alerts);
+        let mut render = context.render_limited(AlertLimit::of_setting(self.max_alerts));
         let mut metadata = render.texts(&self.metadata);
         render.finish()?;
         let mut json = write_body(&render.data, &metadata);

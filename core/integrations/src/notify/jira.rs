@@ -132,7 +132,7 @@ impl JiraConfig {
 
     /// The first request: searches for the group's issue.
     fn search(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         // Render the issue now to find template errors before anything is sent.
         let _ = self.issue(context, &mut render, true, &[]);
         let project = render.destination("project", &self.project);
@@ -176,7 +176,7 @@ impl JiraConfig {
         found: Option<&Issue>,
         refused: &[String],
     ) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let body = self.issue(context, &mut render, found.is_none(), refused);
         render.finish()?;
         let (method, path) = write_target(found);
@@ -266,7 +266,7 @@ impl JiraConfig {
         let format = if self.needs_documents() { "text" } else { "jira" };
         let cause =
             format!(r#"{{{{ template "__campana_cause" dict "data" . "format" "{format}" }}}}"#);
-        let text = context.render(0).text(&(cause + " Acknowledge: {{ .AcknowledgeURL }}"));
+        let text = context.render().text(&(cause + " Acknowledge: {{ .AcknowledgeURL }}"));
         let text = if self.needs_documents() { issue::document(&text) } else { json::text(&text) };
         let body = Object::new().raw("body", &text).done();
         self.request("POST", self.url(&format!("{}/comment", issue.path())), Some(body))

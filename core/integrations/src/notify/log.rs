@@ -43,7 +43,7 @@ impl Service for LogConfig {
 /// Builds the log event: the receiver, the numbers of firing and resolved alerts, and the labels of
 /// the first alerts, in the order in which a webhook would list them.
 fn print(job: &Job) -> Event {
-    let data = Data::new(job, 0);
+    let data = Data::new(job);
     let resolved = data.alerts.iter().filter(|entry| entry.resolved).count();
     let mut alerts: Vec<Arc<str>> = data
         .alerts

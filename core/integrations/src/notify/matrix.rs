@@ -134,7 +134,7 @@ impl Service for MatrixConfig {
             }
             return Ok(outcome.into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         // Older servers and clients ignore `m.mentions`, and look for `@room` in the text.
         let safe = |text: &str| disable_mentions(text.trim_end(), "@room");
         let fits = |text: &str| json::text(&safe(text)).len() <= TEXT_BYTES_MAX;

@@ -344,7 +344,7 @@ impl Service for MattermostConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let may_remind = match context.answers {
             [] => true,
             [first] if self.blames_reminders(&mut render, first) => false,

@@ -87,7 +87,7 @@ impl Service for MsTeamsConfig {
         if let [response, ..] = context.answers {
             return Ok(classify(context, response).into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         let form = FieldFormat::line(Markup::Plain, TITLE_MAX);
         let title = render.message("title", &self.title, &form);
         let summary = render.message("summary", &self.summary, &form);

@@ -100,7 +100,7 @@ impl Service for MsTeamsV2Config {
         if let [response, ..] = context.answers {
             return Ok(classify(context, response).into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         let form = FieldFormat::line(Markup::Markdown, TITLE_MAX);
         let title = render.message("title", &self.title, &form);
         let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);

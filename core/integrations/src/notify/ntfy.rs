@@ -140,7 +140,7 @@ impl Service for NtfyConfig {
             }
             return Ok(outcome.into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         let topic =
             render.destination("topic", context.inline_or_file(&self.topic, &self.topic_file));
         let form = FieldFormat::line(Markup::Plain, TITLE_BYTES_MAX);

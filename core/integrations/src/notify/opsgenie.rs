@@ -271,7 +271,7 @@ impl Service for OpsgenieConfig {
         if context.answers.len() >= requests {
             return Ok(Outcome::Delivered.into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         let (part, body) = self.request(context, &mut render);
         let key = render
             .destination("api_key", context.inline_or_file(&self.api_key, &self.api_key_file));

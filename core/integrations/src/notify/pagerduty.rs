@@ -207,7 +207,7 @@ impl Service for PagerdutyConfig {
                 outcome => outcome.into(),
             });
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         let (what, inline, file) = if is_v1 {
             ("service", &self.service_key, &self.service_key_file)
         } else {

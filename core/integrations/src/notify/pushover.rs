@@ -130,7 +130,7 @@ impl Service for PushoverConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         // The same values as the default template.
         let urgency = if context.is_firing() { EMERGENCY } else { "0" };
         // A partial recovery must not wake a person, whose shift may have ended.

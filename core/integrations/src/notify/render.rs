@@ -627,7 +627,7 @@ mod tests {
     fn runaway_templates_leave_time_for_the_others() {
         let kind = Kind::Webhook(WebhookConfig::default().into());
         let job = job(vec![firing("Down")], kind, HttpConfig::default());
-        let mut render = Render::new(Data::new(&job, 0), &job.templates, Timestamp::EPOCH);
+        let mut render = Render::new(Data::new(&job), &job.templates, Timestamp::EPOCH);
         render.env.limits.steps = 5000;
         let form = FieldFormat::line(Markup::Plain, 500);
         let mut title = |template: &str| render.message("title", template, &form);

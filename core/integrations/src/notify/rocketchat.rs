@@ -246,7 +246,7 @@ impl Service for RocketchatConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         if let [response, ..] = context.answers {
             let channel = render.text(&self.channel);
             return Ok(classify(context, response)

@@ -180,7 +180,7 @@ impl<'a> SampleRenderer<'a> {
         separate_groups(Arc::make_mut(&mut job.notification));
         let news = News { kind: NewsKind::StormSummary, ..News::default() };
         let now = job.notification.tick;
-        let render = Render::new(Data::new(&job, 0), self.templates, now).with_news(&news, now);
+        let render = Render::new(Data::new(&job), self.templates, now).with_news(&news, now);
         !texts.is_empty()
             && !texts.into_iter().any(|it| {
                 *self.summaries.entry(it.template).or_insert_with_key(|it| render.suits_summary(it))
@@ -206,7 +206,7 @@ impl<'a> SampleRenderer<'a> {
         self.known.entry((template.into(), is_html)).or_insert_with(|| {
             // One alert of each state, so that no list is empty.
             let job = job(receiver, integration, templates, [false, true]);
-            let data = Value::Data(Arc::new(template_data(&Data::new(&job, 0))));
+            let data = Value::Data(Arc::new(template_data(&Data::new(&job))));
             templates.static_errors(template, is_html, &data)
         })
     }

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use super::{
     Job, News, NewsKind,
     constraint::Rule,
-    data::Data,
+    data::{AlertLimit, Data},
     destination::Identity,
     global::Global,
     render::{Diagnostics, Render},
@@ -227,10 +227,14 @@ impl<'a> AttemptContext<'a> {
         if inline.is_empty() && !file.is_empty() { self.file(file) } else { inline.expose() }
     }
 
-    /// Returns a template renderer for the notification's data, with at most `max_alerts` alerts (0
-    /// means all).
-    pub fn render(&self, max_alerts: u64) -> Render<'a> {
-        let data = Data::with_news(self.job, max_alerts, self.news);
+    /// Returns a template renderer for the notification's data, with all its alerts.
+    pub fn render(&self) -> Render<'a> {
+        self.render_limited(AlertLimit::All)
+    }
+
+    /// As [`render`](Self::render), for an integration that has the key `max_alerts`.
+    pub(super) fn render_limited(&self, limit: AlertLimit) -> Render<'a> {
+        let data = Data::limited(self.job, limit, self.news);
         let render = Render::new(data, &self.job.templates, self.now);
         render
             .with_news(self.news, self.job.notification.tick)

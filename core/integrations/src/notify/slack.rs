@@ -343,7 +343,7 @@ impl Service for SlackConfig {
         {
             return Ok(Outcome::Delivered.into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         // The first request whose content was refused is repeated, so its response does not count.
         let mut responses: Vec<&HttpResponse> = context.answers.iter().collect();
         let refused = responses.iter().position(|response| content_error(response).is_some());

@@ -345,7 +345,7 @@ impl Service for SnsConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let message = self.message(context, &mut render);
         render.finish()?;
         let file = |path: &str| context.optional_file(path);

@@ -115,7 +115,7 @@ impl TelegramConfig {
 
     /// Renders the message. With `is_plain`, it is prepared for sending without a parse mode.
     fn text(&self, context: &AttemptContext<'_>, is_plain: bool) -> Result<String, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let form = FieldFormat::lines(self.markup(), MESSAGE_CHARS_MAX);
         let mut message = render.message("message", &self.message, &form);
         render.finish()?;

@@ -140,7 +140,7 @@ impl TwilioConfig {
     }
 
     fn request(&self, context: &AttemptContext<'_>, number: &str) -> Result<Request, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let form = FieldFormat::lines(Markup::Plain, SMS_UNITS_MAX);
         let is_call = self.mode == "call";
         let (resource, key, units_max) = if is_call {

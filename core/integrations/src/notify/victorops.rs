@@ -143,7 +143,7 @@ impl Service for VictoropsConfig {
         if let [response, ..] = context.answers {
             return Ok(context.judge_json(response, "result", &"failure".into()).into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         let kind = if context.is_firing() {
             render.optional("message_type", &self.message_type, "CRITICAL")
         } else {

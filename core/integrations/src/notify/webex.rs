@@ -74,7 +74,7 @@ impl Service for WebexConfig {
             // 423 means that the room is locked temporarily.
             return Ok(context.judge_body(response, &[423]).into());
         }
-        let mut render = context.render(0);
+        let mut render = context.render();
         let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
         let message = render.message("message", &self.message, &form);
         let room = render.destination("room_id", &self.room_id);

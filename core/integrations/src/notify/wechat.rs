@@ -103,7 +103,7 @@ impl WechatConfig {
 
     /// Builds the token request.
     fn request_token(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         // Send no request if the message cannot be rendered.
         let _ = self.message(&mut render);
         let secret = render.destination(
@@ -144,7 +144,7 @@ impl WechatConfig {
         match json[TOKEN].as_str() {
             Some(token) if !token.is_empty() => Ok(Secret::new(token)),
             _ => {
-                let corp_id = context.render(0).text(&self.corp_id);
+                let corp_id = context.render().text(&self.corp_id);
                 let mut text = format!("invalid APISecret for CorpID: {corp_id}");
                 if let Some(message) = json["errmsg"].as_str().filter(|text| !text.is_empty()) {
                     text +=
@@ -186,7 +186,7 @@ impl WechatConfig {
         token: &Secret,
         is_new: bool,
     ) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let body = self.message(&mut render);
         render.finish()?;
         let url = self.api_url.extended("message/send", &[(TOKEN, token.expose())]);

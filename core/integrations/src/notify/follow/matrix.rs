@@ -31,7 +31,7 @@ impl Follow for MatrixConfig {
     }
 
     fn references(&self, context: &AttemptContext<'_>) -> Vec<Reference> {
-        let (room, all) = (context.render(0).text(&self.room_id), context.answers.iter());
+        let (room, all) = (context.render().text(&self.room_id), context.answers.iter());
         all.filter_map(|it| reference(it, &parse(it)["event_id"], room.trim())).collect()
     }
 

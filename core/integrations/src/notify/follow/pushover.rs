@@ -41,7 +41,7 @@ impl Follow for PushoverConfig {
             Query::Inbox | Query::Receipt(_) => return Ok(None),
         };
         let Some(response) = context.answers.first() else {
-            let mut render = context.render(0);
+            let mut render = context.render();
             let token = render.text(context.inline_or_file(&self.token, &self.token_file));
             render.finish()?;
             let url = Url::new(RECEIPTS).extended(&path, &[("token", &token)]);

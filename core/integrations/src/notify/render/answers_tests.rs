@@ -28,7 +28,7 @@ fn shortened(template: &str, markup: Markup, count: usize) -> String {
     });
     let job = job(Vec::from_iter(alerts), Kind::Webhook(webhook().into()), HttpConfig::default());
     let news = News { reply_code: Some("4821".into()), ..News::default() };
-    let mut render = Render::new(Data::new(&job, 0), &job.templates, Timestamp::EPOCH)
+    let mut render = Render::new(Data::new(&job), &job.templates, Timestamp::EPOCH)
         .with_news(&news, job.notification.tick)
         .constrained(&[("message", &[Constraint::Chars(CHARS_MAX)])]);
     let text = render.message("message", template, &FieldFormat::lines(markup, CHARS_MAX));

@@ -6,6 +6,7 @@ use super::body;
 use crate::{
     client::{HttpConfig, Outcome, Request, outcome::fail, secret::TemplateUrl},
     notify::{
+        data::AlertLimit,
         destination::Identity,
         json,
         pair::exactly_one,
@@ -69,7 +70,7 @@ impl Service for WebhookConfig {
         if let [response, ..] = context.answers {
             return Ok(context.judge_body(response, &[]).into());
         }
-        let mut render = context.render(self.max_alerts);
+        let mut render = context.render_limited(AlertLimit::of_setting(self.max_alerts));
         let url = context.inline_or_file(&self.url.0, &self.url_file);
         let url = if url.contains("{{") {
             // Braces from a label value are data, not a template.
