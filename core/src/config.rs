@@ -257,11 +257,7 @@ impl Config {
 
     /// Formats a warning as `FILE:LINE:COLUMN: ...`. `file` is the name of the main file.
     pub fn warning_text(&self, file: &str, Warning(problem): &Warning) -> String {
-        let rest = self.extensions.file.as_ref().and_then(|it| problem.text.strip_prefix(&**it));
-        if problem.path.is_empty() && rest.is_some_and(|it| it.starts_with(':')) {
-            return problem.text.clone();
-        }
-        alloc::format!("{file}:{problem}")
+        error::locate(file, problem)
     }
 
     /// Sets the time zone that `Local` refers to in time intervals and templates. The default is
@@ -341,13 +337,7 @@ impl Config {
     /// name. The result is empty if there is no such warning.
     pub fn missed_notifications_text(&self, file: &str) -> String {
         let problems = self.untold.iter().map(|Warning(problem)| problem.clone()).collect();
-        let text = ConfigError { file: file.to_owned(), problems }.to_string();
-        match &self.extensions.file {
-            Some(name) => {
-                text.replace(&alloc::format!("{file}:1:1: {name}:"), &alloc::format!("{name}:"))
-            }
-            None => text,
-        }
+        ConfigError { file: file.to_owned(), problems }.to_string()
     }
 }
 

@@ -37,7 +37,7 @@ pub use self::{
 };
 use crate::{
     label::Mode,
-    yaml::{Cursor, Problem},
+    yaml::{Cursor, Problem, ProblemKind},
 };
 
 /// The context for decoding a document.
@@ -67,6 +67,12 @@ impl<'a> Context<'a> {
     /// Records a warning.
     pub fn warn(&self, at: &Cursor<'_>, text: impl Into<String>) {
         self.warnings.borrow_mut().push(Warning(at.problem(text)));
+    }
+
+    /// Records a warning about a value that Alertmanager cannot use. A rollback check lists it.
+    pub fn warn_incompatible(&self, at: &Cursor<'_>, text: impl Into<String>) {
+        let problem = Problem { kind: ProblemKind::Incompatible, ..at.problem(text) };
+        self.warnings.borrow_mut().push(Warning(problem));
     }
 
     /// Records a warning about a setting that causes missed notifications.

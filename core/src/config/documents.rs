@@ -14,7 +14,7 @@ pub(super) fn second_document(text: &str, message: &str) -> Option<Problem> {
         };
         let line = line.saturating_add(u32::try_from(*start).unwrap_or(u32::MAX));
         let text = alloc::format!("{message}; remove the line with --- above it");
-        Some(Problem { line, column, path: String::new(), text })
+        Some(Problem::new(line, column, String::new(), text))
     })
 }
 

@@ -1,9 +1,9 @@
 //! The error for a rejected configuration.
 
-use alloc::{string::String, vec::Vec};
+use alloc::{format, string::String, vec::Vec};
 use core::fmt;
 
-use crate::yaml::Problem;
+use crate::yaml::{Problem, ProblemKind};
 
 /// Maximum errors shown for one configuration; the rest are only counted.
 pub const CONFIG_PROBLEMS_MAX: usize = 100;
@@ -26,7 +26,7 @@ impl fmt::Display for ConfigError {
             if i > 0 {
                 f.write_str("\n")?;
             }
-            write!(f, "{}:{problem}", self.file)?;
+            f.write_str(&locate(&self.file, problem))?;
         }
         match self.problems.len().saturating_sub(CONFIG_PROBLEMS_MAX) {
             0 => Ok(()),
@@ -37,3 +37,12 @@ impl fmt::Display for ConfigError {
 }
 
 impl core::error::Error for ConfigError {}
+
+/// Formats a problem as `FILE:LINE:COLUMN: ...`, with `file` unless it names another one.
+pub(super) fn locate(file: &str, problem: &Problem) -> String {
+    if problem.kind == ProblemKind::InOtherFile {
+        problem.text.clone()
+    } else {
+        format!("{file}:{problem}")
+    }
+}

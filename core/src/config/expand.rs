@@ -16,7 +16,7 @@ use super::{connection::Syntax, walk::Place};
 use crate::{
     client::{Environment, redactor::Redactor, url},
     hash::xxh64_seeded,
-    yaml::{self, Form, Node, Out, Problem, Scalar, Value},
+    yaml::{self, Form, Node, Out, Problem, ProblemKind, Scalar, Value},
 };
 
 /// The start of a reference.
@@ -137,6 +137,7 @@ impl References {
         let own = below(&problem.path);
         let advice = if own.is_empty() { below("global") } else { own }.join("; ");
         problem.text = format!("invalid value from the environment; {advice}");
+        problem.kind = ProblemKind::Other;
     }
 }
 
@@ -146,7 +147,7 @@ pub(super) fn explain(problem: &mut Problem, text: &[u8], expansion: Expansion<'
     if memchr::memmem::find(line.unwrap_or_default(), OPENING.as_bytes()).is_none() {
         return;
     }
-    if problem.text.starts_with("yaml: ") {
+    if problem.kind == ProblemKind::Syntax {
         problem.text += "; inside {...} and [...], put quotes around ${env:NAME}";
     } else if matches!(expansion, Expansion::Off) {
         problem.text += "; ${env:NAME} is expanded only with --config.expand-env";

@@ -37,7 +37,7 @@ use crate::{
     },
     schema::{Context, Warning, keys},
     yaml::{
-        self, Abort, Cursor, Log, Node, Out, Problem, SectionKey as _, Value,
+        self, Abort, Cursor, Log, Node, Out, Problem, ProblemKind, SectionKey as _, Value,
         decode::SourceLocation, emit::Key,
     },
 };
@@ -87,7 +87,8 @@ impl Extensions {
         if let Some((index, (_, rest))) = index.zip(rest) {
             problem.path = alloc::format!("receivers[{index}]{rest}");
         }
-        *problem = file_problem(alloc::format!("{name}:{problem}"));
+        let text = alloc::format!("{name}:{problem}");
+        *problem = Problem { kind: ProblemKind::InOtherFile, ..file_problem(text) };
     }
 
     /// Returns the settings for a [fork](super::Config::excerpt), which reads only `steps` of the
@@ -141,12 +142,17 @@ pub(super) struct File {
 }
 
 /// Says where a section belongs, if `problem` reports it as an unknown key of the main file.
-pub(super) fn redirect_section(problem: &mut Problem) {
-    let mut messages =
-        ExtensionsKey::NAMES.iter().map(|key| alloc::format!("field {key} not found; "));
-    let found = messages.find(|it| problem.text.starts_with(it));
-    if let Some(message) = found.filter(|_| problem.path.is_empty()) {
-        problem.text = message + "move it to the extensions file (--config.extensions-file)";
+pub(super) fn redirect_section(main: &Node, problem: &mut Problem) {
+    if problem.kind != ProblemKind::UnknownKey || !problem.path.is_empty() {
+        return;
+    }
+    let mut keys = main.entries().iter().map(|(key, _)| key);
+    let unknown = keys.find(|key| (key.line, key.column) == (problem.line, problem.column));
+    if let Some(section) = unknown.and_then(Node::text).and_then(ExtensionsKey::parse) {
+        problem.text = alloc::format!(
+            "field {} not found; move it to the extensions file (--config.extensions-file)",
+            section.as_str()
+        );
     }
 }
 

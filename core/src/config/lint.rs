@@ -78,7 +78,7 @@ pub fn lint_warnings(config: &Config, text: &[u8]) -> Vec<Warning> {
             "{} is parsed as a YAML comment, so {} is empty; write {}: '{}'",
             comment.text, comment.key, comment.key, comment.text
         );
-        Warning(Problem { line, column, path, text })
+        Warning(Problem::new(line, column, path, text))
     }));
     for Warning(problem) in &mut found {
         config.extensions.relocate(problem);
@@ -145,7 +145,7 @@ impl Linter<'_> {
     fn add(&mut self, severity: Severity, path: &str, text: String) {
         let node = self.document.and_then(|root| find(root, path));
         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
-        self.found.push((severity, Problem { line, column, path: path.to_owned(), text }));
+        self.found.push((severity, Problem::new(line, column, path.to_owned(), text)));
     }
 
     /// Checks for services that are retired or that ignore some of their settings.

@@ -260,7 +260,7 @@ impl Loader<'_> {
         let mut file = raw::read(&at, &context).map_err(|Abort(problem)| Vec::from([*problem]))?;
         let mut problems = log.into_inner();
         if !problems.is_empty() {
-            problems.iter_mut().for_each(extensions::redirect_section);
+            problems.iter_mut().for_each(|problem| extensions::redirect_section(&root, problem));
             return Err(problems);
         }
         extensions.compare(&root);

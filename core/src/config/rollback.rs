@@ -14,7 +14,9 @@ use super::{
 };
 use crate::{
     label::{Mode, is_classic_name, parse},
+    schema::Warning,
     template::{Set, Symbol, symbols},
+    yaml::ProblemKind,
     yaml::{self, Cursor, Log, Node},
 };
 
@@ -65,8 +67,10 @@ impl Rollback {
             let texts = of_key.map_or_else(|| target.value(place, node), |it| [it].into());
             found.obstacles.extend(texts.iter().map(|it| format!("{file}:{}", place.problem(it))));
         });
-        let known =
-            config.warnings.iter().filter(|it| it.0.text.starts_with("Alertmanager cannot"));
+        let known = config
+            .warnings
+            .iter()
+            .filter(|Warning(problem)| problem.kind == ProblemKind::Incompatible);
         found.obstacles.extend(known.map(|it| config.warning_text(file, it)));
         for (path, text) in sources() {
             let all = target.template(&text).into_iter();

@@ -1,9 +1,6 @@
 //! The text of a configuration file, and the problems that concern it as a whole.
 
-use alloc::{
-    borrow::{Cow, ToOwned as _},
-    string::String,
-};
+use alloc::{borrow::Cow, string::String};
 
 use crate::{wire::text, yaml::Problem};
 
@@ -22,16 +19,15 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
         let before = &bytes[..valid];
         let line = 1 + memchr::memchr_iter(b'\n', before).count();
         let column = 1 + before.iter().rev().take_while(|b| **b != b'\n').count();
-        Problem {
-            line: u32::try_from(line).unwrap_or(u32::MAX),
-            column: u32::try_from(column).unwrap_or(u32::MAX),
-            path: String::new(),
-            text: "yaml: invalid UTF-8; save the file in UTF-8".to_owned(),
-        }
+        Problem::syntax(
+            u32::try_from(line).unwrap_or(u32::MAX),
+            u32::try_from(column).unwrap_or(u32::MAX),
+            "invalid UTF-8; save the file in UTF-8",
+        )
     })
 }
 
 /// Creates a problem that concerns the file as a whole.
 pub(super) fn file_problem(text: String) -> Problem {
-    Problem { line: 1, column: 1, path: String::new(), text }
+    Problem::new(1, 1, String::new(), text)
 }

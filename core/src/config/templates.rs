@@ -113,7 +113,7 @@ impl Config {
                     let node = document.as_deref().and_then(|it| find(it, &path));
                     let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
                     let text = format!("receiver {:?}: {text}", receiver.name);
-                    Warning(Problem { line, column, path, text })
+                    Warning(Problem::new(line, column, path, text))
                 };
                 if self.takes_replies(&receiver.name)
                     && let Some(text) = renderer.missing_code(&receiver.name, integration)
@@ -137,7 +137,7 @@ impl Config {
                         && list.is_some_and(|list| list.is_campana_only);
                     for (path, node) in locations(document.as_deref(), &path, &defect) {
                         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
-                        let warning = Warning(Problem { line, column, path, text: text.clone() });
+                        let warning = Warning(Problem::new(line, column, path, text.clone()));
                         self.failures.extend(fails_check.then(|| warning.clone()));
                         if defect.is_certain {
                             self.untold.push(warning.clone());

@@ -36,7 +36,7 @@ pub(super) struct Place<'a> {
 impl Place<'_> {
     pub(super) fn problem(&self, text: impl Into<String>) -> Problem {
         let (line, column) = self.position;
-        Problem { line, column, path: self.path.into(), text: text.into() }
+        Problem::new(line, column, self.path.into(), text.into())
     }
 }
 

@@ -11,7 +11,7 @@ pub mod scalar;
 mod scan;
 
 pub use self::{
-    decode::{Abort, Cursor, Log, Problem, SectionKey},
+    decode::{Abort, Cursor, Log, Problem, ProblemKind, SectionKey},
     emit::Out,
     load::load,
     node::{Form, Node, Scalar, Value},

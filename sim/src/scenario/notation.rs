@@ -153,7 +153,7 @@ pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Ve
     }
     let mut problems = log.into_inner();
     if problems.is_empty() && scenarios.is_empty() {
-        problems.push(Problem { line: 1, column: 1, path: String::new(), text: NO_TESTS.into() });
+        problems.push(Problem::new(1, 1, String::new(), NO_TESTS.into()));
     }
     problems.sort_by_key(|problem| (problem.line, problem.column));
     // An inline configuration is loaded again with each test's extensions.

@@ -169,7 +169,7 @@ impl EmailConfig {
                 (_, None) => {
                     let text =
                         "Alertmanager cannot parse these 'to' addresses; separate them by commas";
-                    context.warn(at, text);
+                    context.warn_incompatible(at, text);
                 }
             }
         }

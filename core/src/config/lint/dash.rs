@@ -46,7 +46,7 @@ pub(super) fn find(schema: &Schema, place: &Place<'_>, items: &[Node]) -> Vec<Fi
         };
         let text = format!("{text}; remove the stray dash, or add the missing keys");
         let path = format!("{}[{i}]", place.path);
-        Some((severity, Problem { line: item.line, column: item.column, path, text }))
+        Some((severity, Problem::new(item.line, item.column, path, text)))
     };
     items.iter().enumerate().filter_map(check).collect()
 }

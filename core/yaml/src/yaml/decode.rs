@@ -30,6 +30,37 @@ pub struct Problem {
     pub path: String,
     /// The message: the cause and how to fix it.
     pub text: String,
+    /// The kind, for code that would otherwise have to read the message.
+    pub kind: ProblemKind,
+}
+
+/// The kinds of [`Problem`] that callers treat differently.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ProblemKind {
+    /// The text is not valid YAML.
+    Syntax,
+    /// A map with fixed keys has another key, at the problem's line and column.
+    UnknownKey,
+    /// campana accepts the value, and Alertmanager cannot use it.
+    Incompatible,
+    /// The problem is in another file. The message begins with that file, line and column.
+    InOtherFile,
+    /// Any other problem.
+    Other,
+}
+
+impl Problem {
+    /// Creates a problem of the kind [`Other`](ProblemKind::Other).
+    pub const fn new(line: u32, column: u32, path: String, text: String) -> Self {
+        Self { line, column, path, text, kind: ProblemKind::Other }
+    }
+
+    /// Creates a syntax error.
+    pub fn syntax(line: u32, column: u32, cause: impl fmt::Display) -> Self {
+        let text = format!("yaml: {cause}");
+        Self { line, column, path: String::new(), text, kind: ProblemKind::Syntax }
+    }
 }
 
 /// `LINE:COLUMN: path: text`
@@ -87,7 +118,7 @@ impl SourceLocation {
     /// itself.
     pub fn problem(&self, field: &str, text: impl Into<String>) -> Problem {
         let path = join(&self.path, field);
-        Problem { line: self.line, column: self.column, path, text: text.into() }
+        Problem::new(self.line, self.column, path, text.into())
     }
 }
 
@@ -129,7 +160,7 @@ impl<'a> Cursor<'a> {
     /// Creates an error for this value.
     pub fn problem(&self, text: impl Into<String>) -> Problem {
         let (line, column) = self.location();
-        Problem { line, column, path: self.path(), text: text.into() }
+        Problem::new(line, column, self.path(), text.into())
     }
 
     /// Creates a validation error for this value, which stops decoding.
@@ -212,7 +243,9 @@ impl<'a> Cursor<'a> {
                 continue;
             }
             if !keys.contains(&name) {
-                of_key.note(unknown_key(name, keys, value.is_null() && !path.is_empty()));
+                let text = unknown_key(name, keys, value.is_null() && !path.is_empty());
+                let problem = Problem { kind: ProblemKind::UnknownKey, ..of_key.problem(text) };
+                self.log.borrow_mut().push(problem);
                 continue;
             }
             if is_merged {

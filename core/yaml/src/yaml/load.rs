@@ -253,10 +253,10 @@ fn location(line: usize, column_from_zero: usize) -> (u32, u32) {
 
 fn problem(span: Span, text: &str) -> Problem {
     let (line, column) = location(span.start.line(), span.start.col());
-    Problem { line, column, path: String::new(), text: format!("yaml: {text}") }
+    Problem::syntax(line, column, text)
 }
 
 fn scan_problem(error: &ScanError) -> Problem {
     let (line, column) = location(error.marker().line(), error.marker().col());
-    Problem { line, column, path: String::new(), text: format!("yaml: {}", error.kind()) }
+    Problem::syntax(line, column, error.kind())
 }

@@ -38,7 +38,7 @@ pub(super) fn prepare(text: &str) -> Result<Cow<'_, str>, Problem> {
 
 fn problem(line: u32, column: usize, text: &str) -> Problem {
     let column = u32::try_from(column + 1).unwrap_or(u32::MAX);
-    Problem { line, column, path: String::new(), text: format!("yaml: {text}") }
+    Problem::syntax(line, column, text)
 }
 
 /// Checks the lines that begin with `%` before the first document.
