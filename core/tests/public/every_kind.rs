@@ -12,7 +12,7 @@ use campana_core::{
     label::{Labels, Mode},
     nflog::Reason,
     notify::{
-        Attempt, Integration, Job, Kind, News, NewsKind, Notification, NotificationAlert, Step,
+        Attempt, Integration, Job, News, NewsKind, Notification, NotificationAlert, Step,
         integration::LISTS,
     },
     time::{Stamp, Timestamp},

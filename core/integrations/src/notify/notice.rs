@@ -64,8 +64,8 @@ fn with_text(kind: &Kind, title: &str, annotation: &str) -> Option<NoticeSetting
         Kind::MsTeams(own) => derive!(own, [], {title: title, summary: title, text: inert}),
         Kind::MsTeamsV2(own) => derive!(own, [], {title: title, text: inert}),
         Kind::Pushover(own) => derive!(
-            own, [own.user_key.expose(), &own.device], {title: title, message: plain, priority: "-1"},
-            sound, html
+            own, [own.user_key.expose(), &own.device],
+            {title: title, message: plain, priority: "-1"}, sound, html
         ),
         Kind::Rocketchat(own) => derive!(
             own, [&own.channel], {title: title, text: inert},
@@ -77,7 +77,8 @@ fn with_text(kind: &Kind, title: &str, annotation: &str) -> Option<NoticeSetting
             update_message, post_updates_to_thread
         ),
         Kind::Sns(own) => derive!(
-            own, [&own.topic_arn, &own.phone_number, &own.target_arn], {subject: title, message: plain}
+            own, [&own.topic_arn, &own.phone_number, &own.target_arn],
+            {subject: title, message: plain}
         ),
         Kind::Telegram(own) => {
             derive!(own, [], {message: inert, disable_notifications: true}, parse_mode)

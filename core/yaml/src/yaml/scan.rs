@@ -1,7 +1,7 @@
 //! A pre-pass that makes the YAML parser accept and reject the same input as Alertmanager's
 //! scanner.
 
-use alloc::{borrow::Cow, format, string::String};
+use alloc::{borrow::Cow, string::String};
 
 use super::decode::Problem;
 

@@ -82,7 +82,8 @@ keys! {
         /// TLS settings.
         TlsConfig = "tls_config": TlsConfig,
         /// Whether HTTP redirects are followed.
-        FollowRedirects = "follow_redirects": "boolean" => or(HttpConfig::default().follow_redirects),
+        FollowRedirects = "follow_redirects": "boolean"
+            => or(HttpConfig::default().follow_redirects),
         /// Whether the client may use HTTP/2. `campana-std` always uses HTTP/1.1.
         EnableHttp2 = "enable_http2": "boolean" => or(HttpConfig::default().enable_http2),
         ..Proxy(ProxyKey),
