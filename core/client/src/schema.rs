@@ -21,9 +21,8 @@ use alloc::{
 };
 use core::{cell::RefCell, fmt};
 
-pub(crate) use self::any::NotFinite;
 pub use self::{
-    any::{Any, retype},
+    any::{Any, NotFinite, retype},
     describe::{Declarations, DeclaredKey, Fallback, Section},
     field::Field,
     span::{GoDuration, GoDurationString, PromDuration, read_duration},

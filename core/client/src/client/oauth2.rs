@@ -282,7 +282,7 @@ impl<'a> Client<'a> {
         if !config.scopes.is_empty() {
             claims["scope"] = Json::from(config.scopes.join(" "));
         }
-        if let Json::Object(own) = config.claims.json()? {
+        if let Json::Object(own) = config.claims.to_json()? {
             own.into_iter().for_each(|(name, value)| claims[name.as_str()] = value);
         }
         let part = |json: &Json| URL_SAFE_NO_PAD.encode(json.to_string());

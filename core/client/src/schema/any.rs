@@ -37,9 +37,16 @@ pub enum Any {
 }
 
 /// A number that JSON cannot represent.
-#[derive(Debug, thiserror::Error)]
-#[error("json: unsupported value: {}", format_float(*.0, 'g', None))]
-pub(crate) struct NotFinite(f64);
+#[derive(Debug, PartialEq, thiserror::Error)]
+#[error("json: {}", self.brief())]
+pub struct NotFinite(f64);
+
+impl NotFinite {
+    /// Returns the message without the name of Go's package.
+    pub fn brief(&self) -> String {
+        format!("unsupported value: {}", format_float(self.0, 'g', None))
+    }
+}
 
 impl Any {
     /// Creates a string.
@@ -78,13 +85,8 @@ impl Any {
     /// Converts the value to JSON. Entries with non-string keys are dropped, as in Alertmanager.
     ///
     /// # Errors
-    /// Go's error message for a number that JSON cannot represent.
-    pub fn to_json(&self) -> Result<Json, String> {
-        self.json().map_err(|error| error.to_string())
-    }
-
-    /// As [`to_json`](Self::to_json), with a typed error.
-    pub(crate) fn json(&self) -> Result<Json, NotFinite> {
+    /// A number is one that JSON cannot represent.
+    pub fn to_json(&self) -> Result<Json, NotFinite> {
         Ok(match self {
             Self::Null => Json::Null,
             Self::Bool(value) => Json::Bool(*value),
@@ -92,13 +94,13 @@ impl Any {
             Self::Float(value) => Json::Number(Number::from_f64(*value).ok_or(NotFinite(*value))?),
             Self::Text(text) => Json::String(text.to_string()),
             Self::List(items) => {
-                Json::Array(items.iter().map(Self::json).collect::<Result<_, _>>()?)
+                Json::Array(items.iter().map(Self::to_json).collect::<Result<_, _>>()?)
             }
             Self::Map(entries) => {
                 let mut map = Map::new();
                 for (key, value) in entries {
                     if let Self::Text(key) = key {
-                        map.insert(key.to_string(), value.json()?);
+                        map.insert(key.to_string(), value.to_json()?);
                     }
                 }
                 Json::Object(map)
@@ -142,7 +144,7 @@ fn number(value: i128) -> Json {
 ///
 /// # Errors
 /// Go's error message for a number that JSON cannot represent.
-pub fn retype(text: &str) -> Result<Option<Json>, String> {
+pub fn retype(text: &str) -> Result<Option<Json>, NotFinite> {
     if text.trim_ascii().is_empty() {
         return Ok(Some(Json::Null));
     }

@@ -2,7 +2,6 @@
 //! notification is still sent.
 
 use alloc::{
-    borrow::Cow,
     format,
     string::{String, ToString as _},
     vec::Vec,
@@ -148,11 +147,11 @@ impl Markup {
 
 /// Builds the fallback message without using a template: the numbers of firing and resolved alerts,
 /// their names and summaries, a link to the web UI, and which field's template failed and why.
-pub fn write(data: &Data<'_>, field: &str, error: &str, form: &FieldFormat) -> String {
+pub fn write(data: &Data<'_>, field: &str, cause: &str, form: &FieldFormat) -> String {
     let markup = form.markup;
     let room = form.bytes_max.min(FALLBACK_BYTES_MAX);
     let between = if form.is_line { " " } else { "\n\n" };
-    let error_note = format!("{between}(the template of {field} failed: {})", short_error(error));
+    let error_note = format!("{between}(the template of {field} failed: {cause})");
     // If space is tight, the alerts take priority over the error.
     let error_note = markup.write_truncated(&error_note, room / 2);
     let link = format!("{}/#/alerts?receiver={}", data.external_url, escape_query(&data.receiver));
@@ -161,20 +160,6 @@ pub fn write(data: &Data<'_>, field: &str, error: &str, form: &FieldFormat) -> S
     let left = room.saturating_sub(error_note.len());
     let link = if link.len() <= left / 2 { &*link } else { "" };
     markup.write_truncated(&message, left - link.len()) + link + &error_note
-}
-
-/// Returns a template error without its source location, which only the log has space for.
-fn short_error(error: &str) -> Cow<'_, str> {
-    let why = match error.rsplit_once(">: ") {
-        Some((_, why)) => why,
-        None => error.trim_start_matches("template: ").split_once(": ").map_or(error, |(_, w)| w),
-    };
-    // If the error is inside a called template, that template's name is the useful part.
-    let inside = error.split_once("executing \"").and_then(|(_, rest)| rest.split_once("\" at <"));
-    match inside {
-        Some((name, _)) if !name.is_empty() => format!("{why}, in {name}").into(),
-        _ => why.into(),
-    }
 }
 
 /// Returns the numbers of alerts and their names: `[FIRING:2, RESOLVED:1] Down, Slow`.
@@ -267,10 +252,10 @@ mod tests {
             fixture::{firing, job, make_alert, resolved},
             webhook::WebhookConfig,
         },
+        template::{Env, Set, Value},
     };
 
-    const NOT_DEFINED: &str =
-        "template: :1:12: executing \"\" at <{{template \"t\" .}}>: template \"t\" not defined";
+    const NOT_DEFINED: &str = "template \"t\" not defined";
 
     fn fallback(alerts: Vec<NotificationAlert>, error: &str, form: &FieldFormat) -> String {
         let kind = Kind::Webhook(WebhookConfig::default().into());
@@ -312,17 +297,18 @@ mod tests {
 
     #[test]
     fn errors_are_brief_and_name_the_template() {
+        let mut set = Set::new();
+        set.parse("f.tmpl", "{{ define \"t\" }}{{ .X }}{{ end }}").expect("it is valid");
+        let (data, env) = (Value::int(1), Env::default());
+        let of_text = |text| set.render(text, &data, &env).expect_err("it fails");
+        let of_html = |text| set.render_html(text, &data, &env).expect_err("it fails");
         for (error, want) in [
-            (NOT_DEFINED, "template \"t\" not defined"),
-            ("template: :1: unclosed action", "unclosed action"),
-            ("html/template::1:12: no such template \"t\"", "no such template \"t\""),
-            (
-                "template: f.tmpl:3:9: executing \"t\" at <.X>: can't evaluate field X in type T",
-                "can't evaluate field X in type T, in t",
-            ),
-            ("odd", "odd"),
+            (of_text("{{ template \"u\" . }}"), "template \"u\" not defined"),
+            (of_text("{{ 1"), "unclosed action"),
+            (of_html("{{ template \"u\" . }}"), "no such template \"u\""),
+            (of_text("{{ template \"t\" . }}"), "can't evaluate field X in type int, in t"),
         ] {
-            assert_eq!(short_error(error), want);
+            assert_eq!(error.brief(), want);
         }
     }
 

@@ -34,7 +34,7 @@ use super::{
 };
 use crate::{
     client::{Outcome, outcome::fail},
-    schema::{Any, retype},
+    schema::{Any, NotFinite, retype},
     template::{self, Env, ExecError, Kv, Set, Text, Time, Value},
     time::Timestamp,
 };
@@ -210,7 +210,7 @@ impl<'a> Render<'a> {
         let text = match text {
             Ok(text) => self.fit_constraints(field, template, form, text),
             Err(error) => {
-                fallback(&self.ranked(), field, &error.to_string(), form, self.uses_references)
+                fallback(&self.ranked(), field, &error.brief(), form, self.uses_references)
             }
         };
         self.repair_message(field, text, form)
@@ -271,7 +271,7 @@ impl<'a> Render<'a> {
     pub fn message_structure(&mut self, field: &str, any: &Any, form: &FieldFormat) -> Json {
         let json = self.render_structure(Role::Told, field, any);
         json.unwrap_or_else(|error| {
-            Json::String(fallback_message::write(&self.ranked(), field, &error.to_string(), form))
+            Json::String(fallback_message::write(&self.ranked(), field, &error.brief(), form))
         })
     }
 
@@ -455,7 +455,7 @@ impl<'a> Render<'a> {
         });
         json.inspect_err(|error| match error {
             StructureError::Template(error) => self.fail_template(role, field, "", error),
-            StructureError::NotJson(why) => self.fail(role, field, "", why.clone()),
+            StructureError::NotJson(error) => self.fail(role, field, "", error.to_string()),
         })
     }
 
@@ -517,15 +517,15 @@ pub(super) fn names_nobody(text: &str) -> bool {
 fn fallback(
     data: &Data<'_>,
     field: &str,
-    error: &str,
+    cause: &str,
     form: &FieldFormat,
     uses_references: bool,
 ) -> String {
     if !uses_references || form.markup != Markup::Markdown {
-        return fallback_message::write(data, field, error, form);
+        return fallback_message::write(data, field, cause, form);
     }
     let plain = FieldFormat { markup: Markup::Plain, ..*form };
-    let text = fallback_message::write(data, field, error, &plain);
+    let text = fallback_message::write(data, field, cause, &plain);
     // Each line starts with campana's own text, whose list markers have to stay.
     let escape = |line: &str| match line.strip_prefix("- ") {
         Some(item) => format!("- {}", template::escape_markdown(item)),
@@ -552,9 +552,18 @@ pub fn structure(json: &Json, set: &Set, data: &Value, env: &Env<'_>) -> Result<
 enum StructureError {
     #[error(transparent)]
     Template(ExecError),
-    /// A YAML value has no JSON form; with the message of [`Any::to_json`].
-    #[error("{0}")]
-    NotJson(String),
+    /// A YAML value has no JSON form.
+    #[error(transparent)]
+    NotJson(NotFinite),
+}
+
+impl StructureError {
+    fn brief(&self) -> String {
+        match self {
+            Self::Template(error) => error.brief(),
+            Self::NotJson(error) => error.brief(),
+        }
+    }
 }
 
 /// As [`structure`], with a typed error.

@@ -109,7 +109,8 @@ pub(super) fn failure(tree: &Tree, at: At<'_>, kind: ExecErrorKind, message: &st
     let location = tree.source.location(at.pos());
     let (name, at) = (quote(&tree.name), format!("{at}"));
     let at = abbreviate(&at);
-    ExecError::new(kind, format!("template: {location}: executing {name} at <{at}>: {message}"))
+    let prefix = format!("template: {location}: executing {name} at <{at}>: ");
+    ExecError::new(kind, prefix, message.into()).inside(&abbreviate(&tree.name))
 }
 
 /// Returns the error of a call of a template that is not defined.

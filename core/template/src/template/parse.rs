@@ -169,7 +169,7 @@ impl Parser<'_> {
 
     fn error<T>(&self, message: impl AsRef<str>) -> Result<T> {
         let line = self.tokens[0].as_ref().map_or(1, |token| token.line);
-        Err(ParseError(format!("template: {}:{line}: {}", self.source.name, message.as_ref())))
+        Err(ParseError::new(&self.source.name, line, message.as_ref()))
     }
 
     fn unexpected<T>(&self, token: &Token, context: &str) -> Result<T> {

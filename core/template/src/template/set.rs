@@ -241,8 +241,8 @@ impl Program {
 
 fn check_length(name: &str, text: &str) -> Result<(), ParseError> {
     if text.len() > TEMPLATE_BYTES_MAX {
-        let why = format!("template: {name}:1: longer than {TEMPLATE_BYTES_MAX} bytes");
-        return Err(ParseError(why));
+        let why = format!("longer than {TEMPLATE_BYTES_MAX} bytes");
+        return Err(ParseError::new(name, 1, &why));
     }
     Ok(())
 }

@@ -114,11 +114,11 @@ pub(in super::super) fn escape(
     let mut walk = Walk { root: Some(root), callees, ..Walk::new(templates) };
     match walk.tree(&Context::default(), "", "") {
         Err(EscapeError { kind, location, why }) => {
-            Err(ExecError::new(kind, format!("html/template:{location} {why}")))
+            Err(ExecError::new(kind, format!("html/template:{location} "), why))
         }
         Ok((end, _)) if end.state != State::Text => {
-            let message = format!("html/template: ends in a non-text context: {end}");
-            Err(ExecError::new(ExecErrorKind::Other, message))
+            let cause = format!("ends in a non-text context: {end}");
+            Err(ExecError::new(ExecErrorKind::Other, "html/template: ".into(), cause))
         }
         Ok(_) => Ok(walk.done),
     }
