@@ -22,7 +22,6 @@ pub(crate) mod lint;
 mod load;
 mod location;
 pub(crate) mod outline;
-pub mod parts;
 pub mod raw;
 mod reader_view;
 pub(crate) mod recorded;
@@ -54,7 +53,7 @@ use once_cell::race::OnceBox;
 
 pub use self::{
     client::http_client,
-    declarations::{declarations, sections},
+    declarations::sections,
     error::ConfigError,
     extensions::{
         Extensions, SERVER_EXTENSIONS, join_extensions, keep_extensions, split_extensions,

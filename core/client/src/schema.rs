@@ -23,7 +23,7 @@ use core::{cell::RefCell, fmt};
 
 pub use self::{
     any::{Any, NotFinite, retype},
-    describe::{Declarations, DeclaredKey, Fallback, Section},
+    describe::{DeclaredKey, Fallback, Section},
     field::Field,
     span::{GoDuration, GoDurationString, PromDuration, read_duration},
     url::{Smarthost, Url},

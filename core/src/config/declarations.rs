@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeSet, vec::Vec};
 
 use super::{extensions::ExtensionsKey, raw::FileKey, tls::GossipTlsKey, walk::MAIN, web::WebKey};
-use crate::schema::{Declarations, DeclaredKey, Describe as _, Section};
+use crate::schema::{DeclaredKey, Describe as _, Section};
 
 /// Returns the sections `configuration`, `extensions_file`, `web_config` and `cluster_tls_config`,
 /// which are the top levels of files. Every other section follows the first one that contains it.
@@ -68,26 +68,4 @@ impl<'a> TypeName<'a> {
     fn list_element(self) -> Option<&'a str> {
         self.0.split_once("list of ").map(|(_, element)| element)
     }
-}
-
-/// Returns the keys of those [`sections`] that a struct declares: `global`, `tracing`,
-/// `event_recorder`, the integrations and the structs inside of them. Type names refer to these
-/// structs, and a path is a `string`.
-pub fn declarations() -> Declarations {
-    let sections = sections();
-    let with_rust_type = |key: &DeclaredKey| {
-        let words = key.type_name.split(' ').map(|word| match word {
-            "path" => "string",
-            _ => sections
-                .iter()
-                .find(|section| section.name == word)
-                .and_then(|section| section.rust_name)
-                .unwrap_or(word),
-        });
-        let mut key = key.clone();
-        key.type_name = words.collect::<Vec<_>>().join(" ");
-        key
-    };
-    let keys = |section: &Section| section.keys.iter().map(with_rust_type).collect();
-    sections.iter().filter_map(|section| Some((section.rust_name?, keys(section)))).collect()
 }

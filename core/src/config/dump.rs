@@ -164,12 +164,8 @@ fn integration(kind: &Kind) -> Out {
 fn interval(raw: &Interval) -> Out {
     let mut fields = Fields::default();
     fields.put("name", Out::text(&raw.name));
-    fields.put("time_intervals", specs(&raw.specs));
+    fields.put("time_intervals", Out::List(raw.specs.iter().map(spec).collect()));
     fields.done()
-}
-
-pub(super) fn specs(specs: &[Spec]) -> Out {
-    Out::List(specs.iter().map(spec).collect())
 }
 
 fn spec(spec: &Spec) -> Out {

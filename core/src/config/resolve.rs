@@ -359,7 +359,7 @@ fn all_matchers(
     all
 }
 
-pub(super) fn build_rule(raw: &InhibitRule) -> inhibit::Rule {
+fn build_rule(raw: &InhibitRule) -> inhibit::Rule {
     let side =
         |side: &Side| Matchers::sorted(all_matchers(&side.equal, &side.regex, &side.matchers));
     inhibit::Rule {

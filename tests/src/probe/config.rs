@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use campana_core::{
-    config::{self, Config, LoadOptions, Origin, RequiredFiles, Rollback, parts},
+    config::{self, Config, LoadOptions, Origin, RequiredFiles, Rollback},
     interval::Spec,
 };
 use campana_host::{files, trust};
@@ -13,10 +13,22 @@ use super::{Failure, ProbeRequest, ProbeResult, fields, time};
 
 /// Loads the configuration in the request's `yaml` field.
 pub(super) fn load(request: &ProbeRequest) -> Result<Config, Failure> {
+    load_text(request, &request.bytes("yaml")?)
+}
+
+/// Loads a minimal configuration that ends with `keys`, and the request's `yaml` as their value.
+pub(super) fn load_below(request: &ProbeRequest, keys: &str) -> Result<Config, Failure> {
+    let mut text = format!("route: {{receiver: r}}\nreceivers: [{{name: r}}]\n{keys}\n");
+    for line in request.text("yaml")?.lines().filter(|line| *line != "---") {
+        text += &format!("    {line}\n");
+    }
+    load_text(request, text.as_bytes())
+}
+
+fn load_text(request: &ProbeRequest, text: &[u8]) -> Result<Config, Failure> {
     let rules = LoadOptions { mode: request.mode()?, retention: Duration::from_secs(120 * 3600) };
     let origin = Origin { file: "config.yml", directory: "" };
-    let text = request.bytes("yaml")?;
-    config::load(&text, &origin, &rules).map_err(|error| Failure::at("load", error))
+    config::load(text, &origin, &rules).map_err(|error| Failure::at("load", error))
 }
 
 /// `config`: reads a configuration and prints it again.
@@ -50,20 +62,25 @@ pub(super) fn config(request: &ProbeRequest) -> ProbeResult {
 
 /// `timeinterval`: parses time intervals and tests which of them contain the given times.
 pub(super) fn intervals(request: &ProbeRequest) -> ProbeResult {
-    let specs = parts::intervals(&request.bytes("yaml")?).map_err(Failure::new)?;
+    // Alertmanager's probe has only one stage here, and does not name it.
+    let config = load_below(request, "time_intervals:\n- name: i\n  time_intervals:")
+        .map_err(|failure| Failure::new(failure.error))?;
+    let specs = &config.intervals.get("i").expect("it is defined above").specs;
+    let (_, printed) = config.original.split_once("\n  time_intervals:").expect("it is printed");
+    let printed = printed.trim_start().replace("\n  ", "\n");
     let mut contains = Vec::new();
     let mut which = Vec::new();
     for text in request.texts("times")? {
         let at = time(&text)?.at;
         let holding: Vec<usize> =
-            (0..).zip(&specs).filter(|(_, spec)| spec.contains(at)).map(|(i, _)| i).collect();
+            (0..).zip(specs).filter(|(_, spec)| spec.contains(at)).map(|(i, _)| i).collect();
         contains.push(!holding.is_empty());
         which.push(holding);
     }
     Ok(fields([
         ("contains", contains.into()),
         ("which", json!(which)),
-        ("yaml", parts::print_intervals(&specs).into()),
+        ("yaml", printed.into()),
         ("json", specs.iter().map(spec).collect::<Vec<_>>().into()),
     ]))
 }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
-    config::parts,
     hash::sha256_hex,
     id::AlertId,
     inhibit::{Inhibitor, Scratch},
@@ -94,8 +93,7 @@ fn matched(mut shown: Json, route: &Route, labels: &Labels) -> Json {
 
 /// `inhibit`: returns which label sets the given alerts inhibit.
 pub(super) fn inhibit(request: &ProbeRequest) -> ProbeResult {
-    let rules = parts::inhibit_rules(&request.bytes("yaml")?, request.mode()?)
-        .map_err(|error| super::Failure::at("load", error))?;
+    let rules = config::load_below(request, "inhibit_rules:")?.inhibit_rules;
     let alerts = data::alerts(request)?;
     let now = request.now()?;
     let id = |at: usize| AlertId(u32::try_from(at).unwrap_or(u32::MAX));

@@ -12,17 +12,14 @@ use core::time::Duration;
 use super::{Any, Field, GoDuration, GoDurationString, PromDuration, Smarthost, Url};
 use crate::yaml::Out;
 
-/// The keys of each struct of settings, by the name of the struct.
-pub type Declarations = BTreeMap<&'static str, Vec<DeclaredKey>>;
-
 /// A YAML map with fixed keys.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Section {
     /// The name of the section as a type, and its heading in the reference.
     pub name: &'static str,
-    /// The struct that has one field for each key, if there is one.
-    pub rust_name: Option<&'static str>,
+    /// Whether `schema!` declares it, so that its reader and its defaults come from the same list.
+    pub is_struct: bool,
     /// The description: one line of Markdown.
     pub help: &'static str,
     /// The keys, in the order of their declaration.
@@ -32,7 +29,7 @@ pub struct Section {
 impl Section {
     /// Describes a section.
     pub fn new(name: &'static str, help: &'static str, keys: Vec<DeclaredKey>) -> Self {
-        Self { name, rust_name: None, help: help.trim(), keys }
+        Self { name, is_struct: false, help: help.trim(), keys }
     }
 
     /// Adds a section and then those inside of it, unless it is known already. Returns its name.
@@ -40,13 +37,13 @@ impl Section {
     pub fn declare(
         sections: &mut Vec<Self>,
         name: &'static str,
-        rust_name: Option<&'static str>,
+        is_struct: bool,
         help: &'static str,
         keys: fn(&mut Vec<Self>) -> Vec<DeclaredKey>,
     ) -> String {
-        let section = Self { rust_name, ..Self::new(name, help, Vec::new()) };
+        let section = Self { is_struct, ..Self::new(name, help, Vec::new()) };
         // Different sections with the same name are both added, so that a test can find them.
-        let identity = |it: &Self| (it.name, it.rust_name, it.help);
+        let identity = |section: &Self| (section.name, section.is_struct, section.help);
         if !sections.iter().any(|it| identity(it) == identity(&section)) {
             let index = sections.len();
             sections.push(section);

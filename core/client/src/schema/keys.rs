@@ -85,7 +85,7 @@ macro_rules! __keys {
 
             impl Describe for $name {
                 fn describe(sections: &mut Vec<Section>) -> String {
-                    Section::declare(sections, $section, None, concat!($($doc),+), Self::keys)
+                    Section::declare(sections, $section, false, concat!($($doc),+), Self::keys)
                 }
             }
         };

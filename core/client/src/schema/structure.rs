@@ -54,8 +54,7 @@ macro_rules! __schema {
                 sections: &mut alloc::vec::Vec<$crate::schema::Section>,
             ) -> alloc::string::String {
                 use $crate::schema::{DeclaredKey, Section};
-                let (help, rust_name) = (concat!($($doc),+), Some(stringify!($name)));
-                Section::declare(sections, $section, rust_name, help, |sections| {
+                Section::declare(sections, $section, true, concat!($($doc),+), |sections| {
                     let defaults = Self::default();
                     alloc::vec![$( DeclaredKey::of_field(
                         $crate::schema::schema!(@key $field $($key)?),

@@ -97,7 +97,7 @@ keys! {
 ///
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
-pub fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
+fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
     let mut spec = Spec::default();
     at.section(|key: PeriodKey, at| {
         match key {

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use campana_core::{
     cli::Settings,
-    config::{self, Origin, declarations, raw},
+    config::{self, Origin, raw},
     engine,
     engine::load_config,
     label::Mode,
-    schema::{Context, Fallback, Section},
+    schema::{Context, DeclaredKey, Fallback, Section},
     time::duration::format_prometheus,
     yaml::{self, Cursor, Log, Problem},
 };
@@ -24,6 +24,10 @@ use super::{
 
 fn roots() -> impl Iterator<Item = &'static str> {
     SERVER_FILES.into_iter().chain([TEST_FILE])
+}
+
+fn keys_of(name: &str) -> Vec<DeclaredKey> {
+    sections().into_iter().find(|section| section.name == name).expect("it is declared").keys
 }
 
 fn assert_none(what: &str, problems: &[String]) {
@@ -43,7 +47,7 @@ fn every_key_has_a_description_of_one_line() {
 
 #[test]
 fn every_inherited_key_is_in_global() {
-    let global = &declarations()["Global"];
+    let global = keys_of("global");
     for key in sections().iter().flat_map(|it| &it.keys) {
         if let Fallback::Global(name) = key.fallback {
             assert!(global.iter().any(|it| it.name == name), "global has no key {name}");
@@ -54,7 +58,7 @@ fn every_inherited_key_is_in_global() {
 /// The recorder is in a higher layer than its settings, which therefore cannot name its constants.
 #[test]
 fn the_defaults_of_webhook_outputs_are_those_of_the_recorder() {
-    let keys = &declarations()["WebhookOutput"];
+    let keys = keys_of("webhook_output");
     let described = keys.iter().filter_map(|key| match &key.fallback {
         Fallback::Value(value) if key.name != "batch" => Some((key.name, to_json(value))),
         _ => None,
@@ -69,14 +73,6 @@ fn the_defaults_of_webhook_outputs_are_those_of_the_recorder() {
         "batch_flush_interval": format_prometheus(engine::EVENT_BATCH_WAIT),
     });
     assert_eq!(described.collect::<Value>(), applied);
-}
-
-#[test]
-fn the_released_declarations_name_rust_types() {
-    let slack = &declarations()["SlackConfig"];
-    let type_of = |name| &slack.iter().find(|key| key.name == name).unwrap().type_name;
-    let types = ["fields", "api_url_file", "http_config"].map(type_of);
-    assert_eq!(types, ["list of SlackField", "string", "http_config"]);
 }
 
 #[test]
@@ -206,7 +202,7 @@ fn the_loaders_read_the_described_types() {
     for root in roots() {
         walk(&sections, root, &[], &|value| value, &mut |section, embed| {
             // The loader itself declares the other types.
-            for key in section.keys.iter().filter(|_| section.rust_name.is_none()) {
+            for key in section.keys.iter().filter(|_| !section.is_struct) {
                 let is_mistyped = |value: Value| {
                     let errors = errors(root, &embed(json!({key.name: value})));
                     errors.iter().any(|error| error.starts_with("cannot unmarshal"))
