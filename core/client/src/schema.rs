@@ -21,10 +21,9 @@ use alloc::{
 };
 use core::{cell::RefCell, fmt};
 
-pub(crate) use self::any::NotFinite;
 pub use self::{
-    any::{Any, retype},
-    describe::{Declarations, DeclaredKey, Fallback, Section},
+    any::{Any, NotFinite, retype},
+    describe::{DeclaredKey, Fallback, Section},
     field::Field,
     span::{GoDuration, GoDurationString, PromDuration, read_duration},
     url::{Smarthost, Url},
@@ -37,7 +36,7 @@ pub use self::{
 };
 use crate::{
     label::Mode,
-    yaml::{Cursor, Problem},
+    yaml::{Cursor, Problem, ProblemKind},
 };
 
 /// The context for decoding a document.
@@ -67,6 +66,12 @@ impl<'a> Context<'a> {
     /// Records a warning.
     pub fn warn(&self, at: &Cursor<'_>, text: impl Into<String>) {
         self.warnings.borrow_mut().push(Warning(at.problem(text)));
+    }
+
+    /// Records a warning about a value that Alertmanager cannot use. A rollback check lists it.
+    pub fn warn_incompatible(&self, at: &Cursor<'_>, text: impl Into<String>) {
+        let problem = Problem { kind: ProblemKind::Incompatible, ..at.problem(text) };
+        self.warnings.borrow_mut().push(Warning(problem));
     }
 
     /// Records a warning about a setting that causes missed notifications.

@@ -169,7 +169,7 @@ impl EmailConfig {
                 (_, None) => {
                     let text =
                         "Alertmanager cannot parse these 'to' addresses; separate them by commas";
-                    context.warn(at, text);
+                    context.warn_incompatible(at, text);
                 }
             }
         }
@@ -264,7 +264,7 @@ impl EmailConfig {
     }
 
     fn mail(&self, context: &AttemptContext<'_>) -> Result<Mail, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let from = render.text(&self.from);
         let mut lists = Vec::from([("to", render.text(&self.to))]);
         let headers = self.headers(context, &mut render, &mut lists);

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use super::{
     Job, News, NewsKind,
     constraint::Rule,
-    data::Data,
+    data::{AlertLimit, Data},
     destination::Identity,
     global::Global,
     render::{Diagnostics, Render},
@@ -50,6 +50,10 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
 
     /// Whether its notifications page a person. The history page counts pages separately.
     const PAGES: bool = false;
+
+    /// Whether each new firing of an alert is sent even without `send_resolved`. Set it for every
+    /// service that Alertmanager lacks; the others deduplicate as they do there.
+    const NOTIFIES_EVERY_FIRING: bool = false;
 
     /// Whether the service pages only for the first notification under the key that it derives
     /// from the group key. Escalation steps then get [`Incidents`](super::Incidents) of their own.
@@ -223,10 +227,14 @@ impl<'a> AttemptContext<'a> {
         if inline.is_empty() && !file.is_empty() { self.file(file) } else { inline.expose() }
     }
 
-    /// Returns a template renderer for the notification's data, with at most `max_alerts` alerts (0
-    /// means all).
-    pub fn render(&self, max_alerts: u64) -> Render<'a> {
-        let data = Data::with_news(self.job, max_alerts, self.news);
+    /// Returns a template renderer for the notification's data, with all its alerts.
+    pub fn render(&self) -> Render<'a> {
+        self.render_limited(AlertLimit::All)
+    }
+
+    /// As [`render`](Self::render), for an integration that has the key `max_alerts`.
+    pub(super) fn render_limited(&self, limit: AlertLimit) -> Render<'a> {
+        let data = Data::limited(self.job, limit, self.news);
         let render = Render::new(data, &self.job.templates, self.now);
         render
             .with_news(self.news, self.job.notification.tick)

@@ -18,12 +18,11 @@ use alloc::{
     vec::Vec,
 };
 
-pub use self::sigv4::released::Sigv4;
+pub use self::sigv4::Sigv4;
 use self::{
-    credentials::{AwsEnvironment, Keys, Source},
+    credentials::{AwsEnvironment, Keys, Session, Source},
     progress::Progress,
     sign::{Canonical, Scope, authorize},
-    sigv4::released::Session,
 };
 use campana_base::wire::url::{escape_query, split_userinfo};
 
@@ -346,7 +345,7 @@ impl Service for SnsConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let message = self.message(context, &mut render);
         render.finish()?;
         let file = |path: &str| context.optional_file(path);

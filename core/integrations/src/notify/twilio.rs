@@ -140,7 +140,7 @@ impl TwilioConfig {
     }
 
     fn request(&self, context: &AttemptContext<'_>, number: &str) -> Result<Request, Outcome> {
-        let mut render = context.render(0);
+        let mut render = context.render();
         let form = FieldFormat::lines(Markup::Plain, SMS_UNITS_MAX);
         let is_call = self.mode == "call";
         let (resource, key, units_max) = if is_call {
@@ -211,6 +211,7 @@ impl TwilioConfig {
 
 impl Service for TwilioConfig {
     const NAME: &'static str = "twilio";
+    const NOTIFIES_EVERY_FIRING: bool = true;
 
     const PAGES: bool = true;
 

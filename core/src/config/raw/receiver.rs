@@ -10,15 +10,15 @@ use core::time::Duration;
 
 use super::{
     fields::text_map,
-    limit::{Limit, LimitKeys},
-    on_call::{self, OnCallKeys},
-    receiver_options::ReceiverOptions,
+    limit::{Limit, LimitKey},
+    on_call::{self, OnCallKey},
 };
 use crate::{
     config::resolve::FALLBACK_AFTER,
-    notify::{Kind, integration::IntegrationKeys},
+    notify::{Kind, integration::ListKey, notice},
+    on_call::OnCallTarget,
     schema::{Context, keys, read_duration},
-    yaml::{Abort, Cursor, decode::SourceLocation},
+    yaml::{Abort, Cursor, Problem, decode::SourceLocation},
 };
 
 /// A receiver as written.
@@ -34,8 +34,25 @@ pub struct Receiver {
     pub resolve_muted: Option<bool>,
     /// `on_failure`, a campana extension.
     pub on_failure: Option<OnFailure>,
+    /// `limit`, a campana extension.
+    pub(in crate::config) limit: Option<Located<Limit>>,
+    /// `on_call`, a campana extension.
+    pub(in crate::config) on_call: Option<Located<OnCallTarget>>,
+    /// The location of `acknowledge_by_reply`, if it is true.
+    pub(in crate::config) acknowledge_by_reply: Option<SourceLocation>,
+    /// The location of `notify_acknowledged`, if it is true.
+    pub(in crate::config) notify_acknowledged: Option<SourceLocation>,
+    /// `optional`, which concerns only this element of `receivers`.
+    pub(in crate::config) is_optional: bool,
     /// The entries of all `*_configs`, in the order in which they are built.
     pub entries: Vec<Entry>,
+}
+
+/// A value with its location in the file.
+#[derive(Debug)]
+pub(in crate::config) struct Located<T> {
+    pub(in crate::config) value: T,
+    pub(in crate::config) spot: SourceLocation,
 }
 
 /// The fallback for alerts that a receiver cannot deliver.
@@ -58,34 +75,87 @@ pub struct Entry {
     pub kind: Kind,
 }
 
+impl Receiver {
+    /// Adds the keys and the integrations that the extensions file has for this receiver.
+    pub(in crate::config) fn extend(&mut self, addition: Self) {
+        self.resolve_muted = self.resolve_muted.or(addition.resolve_muted);
+        self.on_failure = self.on_failure.take().or(addition.on_failure);
+        self.limit = self.limit.take().or(addition.limit);
+        self.on_call = self.on_call.take().or(addition.on_call);
+        self.acknowledge_by_reply =
+            self.acknowledge_by_reply.take().or(addition.acknowledge_by_reply);
+        self.notify_acknowledged = self.notify_acknowledged.take().or(addition.notify_acknowledged);
+        self.entries.extend(addition.entries);
+        self.sort_entries();
+    }
+
+    /// Returns the locations of the receiver and of its parts.
+    pub(in crate::config) fn locations(&mut self) -> impl Iterator<Item = &mut SourceLocation> {
+        let entries = self.entries.iter_mut().map(|entry| &mut entry.spot);
+        entries
+            .chain(self.on_failure.as_mut().map(|on_failure| &mut on_failure.spot))
+            .chain(self.limit.as_mut().map(|limit| &mut limit.spot))
+            .chain(self.on_call.as_mut().map(|on_call| &mut on_call.spot))
+            .chain(&mut self.acknowledge_by_reply)
+            .chain(&mut self.notify_acknowledged)
+            .chain([&mut self.spot])
+    }
+
+    /// Checks campana's own keys against the integrations of both files.
+    pub(in crate::config) fn check(&self, problems: &mut Vec<Problem>) {
+        problems.extend(self.limit.as_ref().and_then(|limit| Limit::conflict(self, &limit.spot)));
+        let kinds = || self.entries.iter().map(|entry| &entry.kind);
+        if let Some(at) = &self.acknowledge_by_reply
+            && !kinds().filter_map(Kind::follower).any(|follower| follower.abilities().replies)
+        {
+            let text = "this receiver cannot get replies; remove acknowledge_by_reply, or add \
+                Twilio SMS from a phone number, Pushover with priority 2, Slack with a bot token, \
+                or Matrix";
+            problems.push(at.problem("", text));
+        }
+        if let Some(at) = &self.notify_acknowledged
+            && kinds().all(|kind| notice::settings(kind).is_none())
+        {
+            let text = "this receiver cannot send a quiet message; remove notify_acknowledged, or \
+                add a chat, email, SMS, push or webhook integration";
+            problems.push(at.problem("", text));
+        }
+    }
+
+    /// The sort must be stable: the index of an entry among those of its kind is in its log keys.
+    fn sort_entries(&mut self) {
+        self.entries.sort_by_key(|entry| entry.kind.position());
+    }
+}
+
 keys! {
     /// A named destination. Each of its integrations gets every notification. A receiver without
     /// integrations discards its alerts.
-    pub(crate) ReceiverKeys as "receiver" {
+    pub(crate) ReceiverKey as "receiver" {
         /// Unique name that routes refer to.
-        "name": "string" => required(),
+        Name = "name": "string" => required(),
         /// Labels by which API clients can filter receivers. The label `name` is added
         /// automatically.
-        "labels": {"string"},
-        ..IntegrationKeys,
+        Labels = "labels": {"string"},
+        ..Integrations(ListKey),
         /// The schedule whose person on call is notified, besides the receiver's own integrations.
-        "on_call": OnCallKeys => campana_only(),
+        OnCall = "on_call": OnCallKey => campana_only(),
         /// Fallback receiver for alerts that this receiver cannot deliver.
-        "on_failure": OnFailureKeys => campana_only(),
+        OnFailure = "on_failure": OnFailureKey => campana_only(),
         /// Whether a delivered alert gets its resolved notification even if it is silenced,
         /// inhibited or muted by then.
-        "resolve_muted": "boolean" => or(true).campana_only(),
+        ResolveMuted = "resolve_muted": "boolean" => or(true).campana_only(),
         /// Limit on firing notifications, above which they are summarized. Not available with
         /// webhooks, PagerDuty, Opsgenie, Jira, VictorOps and incident.io.
-        "limit": LimitKeys => campana_only(),
+        Limit = "limit": LimitKey => campana_only(),
         /// Whether an SMS with the code, Pushover's Acknowledge, or a check mark reaction in Slack
         /// or Matrix acknowledges the alerts of a message.
-        "acknowledge_by_reply": "boolean" => or(false).campana_only(),
+        AcknowledgeByReply = "acknowledge_by_reply": "boolean" => or(false).campana_only(),
         /// Whether the receiver gets a quiet message that names who has acknowledged its alerts.
-        "notify_acknowledged": "boolean" => or(false).campana_only(),
+        NotifyAcknowledged = "notify_acknowledged": "boolean" => or(false).campana_only(),
         /// Only in the extensions file: whether this entry is skipped with a warning while the main
         /// file lacks the receiver.
-        "optional": "boolean" => or(false).campana_only(),
+        Optional = "optional": "boolean" => or(false).campana_only(),
     }
 }
 
@@ -94,72 +164,70 @@ keys! {
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
-    read_with_options(at, context).map(|it| it.0)
-}
-
-pub(in crate::config) fn read_with_options(
-    at: &Cursor<'_>,
-    context: &Context<'_>,
-) -> Result<(Receiver, ReceiverOptions), Abort> {
-    let mut options = ReceiverOptions::default();
     let mut receiver = Receiver { spot: at.source_location(), ..Receiver::default() };
     if at.node.is_null() {
         context.warn(at, "this receiver is null, so it has no name and cannot be used");
-        return Ok((receiver, options));
+        return Ok(receiver);
     }
     let before = at.complaints();
-    at.fields(ReceiverKeys::NAMES, |key, at| {
+    at.section(|key: ReceiverKey, at| {
         match key {
-            "name" => receiver.name = at.text().unwrap_or_default().to_owned(),
-            "labels" => receiver.labels = text_map(&at)?,
-            "on_call" | "on_failure" | "limit" if at.node.is_null() => {}
-            "on_call" => options.on_call = Some((on_call::read(&at)?, at.source_location())),
-            "limit" => options.limit = Some((Limit::read(&at)?, at.source_location())),
-            "on_failure" => receiver.on_failure = Some(read_on_failure(&at)?),
-            "acknowledge_by_reply" => {
-                options.replies = at.boolean().filter(|it| *it).map(|_| at.source_location())
+            ReceiverKey::Name => receiver.name = at.text().unwrap_or_default().to_owned(),
+            ReceiverKey::Labels => receiver.labels = text_map(&at)?,
+            ReceiverKey::OnCall | ReceiverKey::OnFailure | ReceiverKey::Limit
+                if at.node.is_null() => {}
+            ReceiverKey::OnCall => {
+                let value = on_call::read(&at)?;
+                receiver.on_call = Some(Located { value, spot: at.source_location() });
             }
-            "notify_acknowledged" => {
-                options.notices = at.boolean().filter(|it| *it).map(|_| at.source_location())
+            ReceiverKey::Limit => {
+                let value = Limit::read(&at)?;
+                receiver.limit = Some(Located { value, spot: at.source_location() });
             }
-            "optional" => options.is_optional = at.boolean().unwrap_or_default(),
-            "resolve_muted" => receiver.resolve_muted = at.boolean(),
-            list => {
+            ReceiverKey::OnFailure => receiver.on_failure = Some(read_on_failure(&at)?),
+            ReceiverKey::AcknowledgeByReply => {
+                receiver.acknowledge_by_reply = location_if_true(&at)
+            }
+            ReceiverKey::NotifyAcknowledged => receiver.notify_acknowledged = location_if_true(&at),
+            ReceiverKey::Optional => receiver.is_optional = at.boolean().unwrap_or_default(),
+            ReceiverKey::ResolveMuted => receiver.resolve_muted = at.boolean(),
+            ReceiverKey::Integrations(list) => {
                 at.items(|_, item| read_entry(list, &item, context, &mut receiver.entries))?;
             }
         }
         Ok(())
     })?;
-    receiver.entries.sort_by_key(|entry| entry.kind.position());
+    receiver.sort_entries();
     if receiver.name.is_empty() {
         if at.complaints() > before {
-            return Ok((receiver, options));
+            return Ok(receiver);
         }
         return Err(at.fail("missing name in receiver; add name: NAME"));
     }
     label_with_name(at, &mut receiver)?;
-    Ok((receiver, options))
+    Ok(receiver)
 }
 
 keys! {
     /// Sends alerts to a fallback receiver if no integration of their own receiver has delivered
     /// them in time.
-    OnFailureKeys as "on_failure" {
+    OnFailureKey as "on_failure" {
         /// Name of the fallback receiver. Fallback receivers must not form a cycle.
-        "receiver": "string" => required().campana_only(),
+        Receiver = "receiver": "string" => required().campana_only(),
         /// How long an alert may stay undelivered before the fallback receiver gets it.
-        "after": "duration" => or_duration(FALLBACK_AFTER).campana_only(),
+        After = "after": "duration" => or_duration(FALLBACK_AFTER).campana_only(),
     }
 }
 
 fn read_on_failure(at: &Cursor<'_>) -> Result<OnFailure, Abort> {
     let mut on_failure = OnFailure { spot: at.source_location(), ..OnFailure::default() };
     let before = at.complaints();
-    at.fields(OnFailureKeys::NAMES, |key, at| {
-        if key == "receiver" {
-            on_failure.receiver = at.text().unwrap_or_default().to_owned();
-        } else {
-            on_failure.after = read_duration(&at)?;
+    at.section(|key: OnFailureKey, at| {
+        match key {
+            OnFailureKey::Receiver => {
+                on_failure.receiver = at.text().unwrap_or_default().to_owned()
+            }
+            OnFailureKey::After => on_failure.after = read_duration(&at)?,
         }
         Ok(())
     })?;
@@ -169,25 +237,28 @@ fn read_on_failure(at: &Cursor<'_>) -> Result<OnFailure, Abort> {
     Ok(on_failure)
 }
 
+fn location_if_true(at: &Cursor<'_>) -> Option<SourceLocation> {
+    at.boolean().unwrap_or_default().then(|| at.source_location())
+}
+
 fn read_entry(
-    list: &str,
+    list: ListKey,
     at: &Cursor<'_>,
     context: &Context<'_>,
     entries: &mut Vec<Entry>,
 ) -> Result<(), Abort> {
     if at.node.is_null() {
-        let name = list.trim_end_matches("_configs");
+        let name = list.as_str().trim_end_matches("_configs");
         return Err(
             at.fail(format!("missing {name} config; give it settings or remove the element"))
         );
     }
     let before = at.complaints();
     match Kind::read(list, at, context) {
-        Some(Ok(kind)) => entries.push(Entry { spot: at.source_location(), kind }),
+        Ok(kind) => entries.push(Entry { spot: at.source_location(), kind }),
         // Validation may have failed only because a value had the wrong type, which is logged.
-        Some(Err(_)) if at.complaints() > before => {}
-        Some(Err(abort)) => return Err(abort),
-        None => {}
+        Err(_) if at.complaints() > before => {}
+        Err(abort) => return Err(abort),
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! A pre-pass that makes the YAML parser accept and reject the same input as Alertmanager's
 //! scanner.
 
-use alloc::{borrow::Cow, format, string::String};
+use alloc::{borrow::Cow, string::String};
 
 use super::decode::Problem;
 
@@ -38,7 +38,7 @@ pub(super) fn prepare(text: &str) -> Result<Cow<'_, str>, Problem> {
 
 fn problem(line: u32, column: usize, text: &str) -> Problem {
     let column = u32::try_from(column + 1).unwrap_or(u32::MAX);
-    Problem { line, column, path: String::new(), text: format!("yaml: {text}") }
+    Problem::syntax(line, column, text)
 }
 
 /// Checks the lines that begin with `%` before the first document.
