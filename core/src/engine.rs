@@ -8,35 +8,25 @@
 
 mod access;
 mod boot;
-mod context;
-mod dispatcher;
+mod checkpoint;
 mod effects;
 mod exchange;
 pub(crate) mod flow;
 pub(crate) mod history;
 mod io;
 mod lifecycle;
-mod naming;
-pub(crate) mod notification_log;
-pub(crate) mod notifier;
 mod observation;
 pub(crate) mod observers;
-mod on_call;
 mod parts;
 mod phase;
-mod pipeline;
 pub(crate) mod recorder;
 mod regrouping;
 mod reloader;
 pub(crate) mod replication;
-mod resume;
 pub(crate) mod scheduler;
 mod self_check;
-mod sender;
 mod snapshot;
-pub(crate) mod state;
 pub(crate) mod storage;
-mod submission;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tracing;
@@ -50,55 +40,58 @@ use alloc::{
     vec::Vec,
 };
 
-use self::{
-    access::Auditor,
+use campana_base::{
+    event::{self, Event},
+    id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId, WorkOwner},
+    time::{Deadline, Now, Reason, Timestamp, earliest_of},
+};
+use campana_config::{
+    access::{Actor, Rules},
+    hold,
+};
+use campana_dispatch::{
     dispatcher::Dispatcher,
-    effects::Effects,
-    history::History,
     notification_log::NotificationLog,
     notifier::Notifier,
+    on_call::OnCall,
+    state::{State, WakeUp, group_timer},
+};
+use campana_gossip::Cluster;
+use campana_model::{
+    alert,
+    nflog::{self, Log},
+    on_call::{OnCallStore, job_result::JobReport, record},
+};
+use campana_snapshot::{ClusterView, View};
+use campana_storage::{
+    history::detail::Detail,
+    persist::{Image, Round, Volume},
+};
+
+use self::{
+    access::Auditor,
+    effects::Effects,
+    history::History,
     observation::{Observation, ObserverContext},
     observers::Observers,
-    on_call::OnCall,
     parts::Parts,
     phase::{Phase, Scope, TimerStage},
     recorder::EVENT_DRAIN,
     reloader::{Reloader, Trigger},
     replication::{LEAVE_WAIT, Replication},
     scheduler::{Scheduler, ShutdownStep, Task, task::TASK_BATCH_SIZE},
-    state::{State, WakeUp},
     storage::{Ack, AppendOutcome, Storage},
     turn::{INPUTS_PER_TURN_MAX, LIGHT_WORK_PER_TURN_MAX},
 };
-use crate::{
-    access::{Actor, Rules},
-    alert,
-    cluster::Cluster,
-    config::hold,
-    event::{self, Event},
-    history::detail::Detail,
-    id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId, WorkOwner},
-    nflog::{self, Log},
-    on_call::{OnCallStore, job_result::JobReport, record},
-    persist::{Image, Round, Volume},
-    time::{Deadline, Now, Reason, Timestamp, earliest_of},
-    view::{self, ClusterView, View},
-};
 
-pub(crate) use self::{
-    boot::load_config_with,
-    state::group_timer::{mark as group_mark, state as group_state},
-};
 pub use self::{
-    boot::{Start, gossip_settings, gossip_start, load_config},
+    boot::{Start, gossip_settings, gossip_start},
+    checkpoint::Checkpoint,
     exchange::{EncodedState, FullState, Records},
     history::{Packed, Packing},
     io::{Garbage, Input, Output, Part, PartResult, ReloadDryRun, WhatIf, Work, WorkResult},
-    pipeline::{Decision, Stage},
     reloader::{Regroup, Regrouped},
-    resume::Checkpoint,
     snapshot::Snapshot,
-    tracing::Served,
     turn::Execute,
 };
 #[doc(hidden)]
@@ -112,10 +105,14 @@ pub use self::{
     scheduler::shutdown::SHUTDOWN_GRACE,
 };
 #[doc(inline)]
-pub use crate::{
-    cli::{Capability, Settings},
-    request::{Request, RequestError, RequestResult, Response},
+pub use campana_config::{
+    load_config,
+    settings::{Capability, Settings},
 };
+#[doc(inline)]
+pub use campana_dispatch::pipeline::{Decision, Stage};
+#[doc(inline)]
+pub use campana_snapshot::request::{Request, RequestError, RequestResult, Response, Served};
 
 /// The alert manager of one host, as a deterministic state machine. See the crate's documentation
 /// for the contract.
@@ -306,7 +303,7 @@ impl Engine {
         Snapshot(self.view())
     }
 
-    pub(crate) fn view(&self) -> Arc<View> {
+    pub fn view(&self) -> Arc<View> {
         let mut metrics = self.observers.metrics_for_readers();
         if let Some(cluster) = self.replication.cluster() {
             metrics.gossip.set_clock_offsets(cluster.clock_offsets());
@@ -327,7 +324,7 @@ impl Engine {
             decisions: self.observers.decisions().clone(),
             health: self.observers.health().table(),
             what_if: self.observers.what_if(),
-            disk: view::disk::Disk {
+            disk: campana_snapshot::disk::Disk {
                 error: self.storage.error().cloned(),
                 saved_at: self.storage.saved_at(),
                 history: self.observers.history().map(History::size),
@@ -379,10 +376,12 @@ impl Engine {
 
     /// Makes use of a capability of the runtime.
     pub(crate) fn enable(&mut self, capability: Capability) {
+        #[deny(clippy::wildcard_enum_match_arm, reason = "a new capability needs its own arm")]
         match capability {
             Capability::AccessControl => self.auditor.trust_requests(),
             Capability::Credentials | Capability::FailureDetails => {}
             Capability::OrderedWrites => self.storage.allow_overtaking(),
+            _ => unreachable!("every capability has an arm, as the lint above checks"),
         }
     }
 
@@ -634,6 +633,7 @@ impl Engine {
         actor: Option<&Arc<Actor>>,
         request: Request,
     ) -> Result<Handled, RequestError> {
+        #[deny(clippy::wildcard_enum_match_arm, reason = "a new request needs its own arm")]
         Ok(match request {
             Request::Acknowledge(draft) => self.acknowledge(now, &draft)?,
             Request::Beat { name, labels } => {
@@ -676,6 +676,7 @@ impl Engine {
                 self.observers.on_what_if(now, id, request, config, settings, &mut self.effects);
                 Handled::Started
             }
+            _ => unreachable!("every request has an arm, as the lint above checks"),
         })
     }
 
@@ -916,7 +917,7 @@ impl Engine {
     /// flushes the group again.
     fn note_flushed(&mut self, now: Now, id: GroupId) {
         if let Some(group) = self.state.groups().get(id) {
-            let timer = group_state(now, group, &self.state.config().tree);
+            let timer = group_timer::state(now, group, &self.state.config().tree);
             self.storage.note_routine_timer(now.instant, timer);
         }
     }

@@ -19,8 +19,7 @@
 //! | Read the state | [`engine::Snapshot`] |
 //! | Forecast notifications in virtual time | [`simulation`] |
 //!
-//! The other public modules are hidden from this documentation. They serve campana's own programs,
-//! and can change in any version.
+//! The crates that this one builds on serve campana's own programs, and can change in any version.
 //!
 //! # Contract
 //!
@@ -64,103 +63,52 @@
 
 extern crate alloc;
 
-// The documented API.
-
 pub mod engine;
 pub mod simulation;
-
-#[doc(inline)]
-pub use campana_base::{id, time};
-#[doc(inline)]
-pub use campana_labels::label;
-
-#[doc(hidden)]
-pub use self::view::View;
-#[doc(inline)]
-pub use self::{
-    alert::{Alert, AlertBatch},
-    client::{
-        Exchange, HttpResponse, Redirects, Secret, SendError, SendErrorKind,
-        connection_plan::ConnectionPlan,
-        egress::Egress,
-        grpc::Call as GrpcCall,
-        smtp::Session as SmtpSession,
-        stream_protocol::{IoRequest, StreamProtocol},
-    },
-    cluster::{Settings as GossipSettings, StreamCommand, StreamEvent},
-    config::{Config, ConfigError, RequiredFiles, TemplateFile},
-    engine::Engine,
-    event::Event,
-    label::Labels,
-    on_call::AcknowledgementDraft,
-    persist::{Append, Saved},
-    rng::Seed,
-    silence::{Draft as SilenceDraft, Silence},
-};
-
-// Public for campana's programs. Clippy sees the modules unhidden, because `missing_docs` skips
-// hidden items.
-
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod access;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod alert;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod api;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod cli;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod config;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod decision_log;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod delivery;
-mod digest_key;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod group;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod health;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod history;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod inhibit;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod interval;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod metrics;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod nflog;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod on_call;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod persist;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod route;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod silence;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod ui;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod view;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod wire;
-
-#[doc(hidden)]
-pub use campana_base::{cow, event, hash, map, rng, timer};
-#[doc(hidden)]
-pub use campana_client::{client, schema};
-#[doc(hidden)]
-pub use campana_gossip::cluster;
-#[doc(hidden)]
-pub use campana_integrations::notify;
-#[doc(hidden)]
-pub use campana_template::template;
-#[doc(hidden)]
-pub use campana_yaml::yaml;
-
-// Private.
-
-mod request;
 mod work;
 
-use campana_base::{instrument, word};
+#[doc(inline)]
+pub use campana_base::{event::Event, id, rng::Seed, time};
+#[doc(inline)]
+pub use campana_client::{
+    Exchange, HttpResponse, Redirects, Secret, SendError, SendErrorKind,
+    connection_plan::ConnectionPlan,
+    egress::Egress,
+    grpc::Call as GrpcCall,
+    smtp::Session as SmtpSession,
+    stream_protocol::{IoRequest, StreamProtocol},
+};
+#[doc(inline)]
+pub use campana_config::{Config, ConfigError, RequiredFiles, TemplateFile};
+#[doc(inline)]
+pub use campana_gossip::{Settings as GossipSettings, StreamCommand, StreamEvent};
+#[doc(inline)]
+pub use campana_labels::{self as label, Labels};
+#[doc(inline)]
+pub use campana_model::{
+    alert::{Alert, AlertBatch},
+    on_call::AcknowledgementDraft,
+    silence::{Draft as SilenceDraft, Silence},
+};
+#[doc(inline)]
+pub use campana_storage::persist::{Append, Saved};
+
+#[doc(inline)]
+pub use self::engine::Engine;
+
+/// Alerts as clients post them.
+pub mod alert {
+    pub use crate::AlertBatch;
+}
+
+/// The configuration of a server that has no file.
+pub mod config {
+    #[doc(inline)]
+    pub use campana_config::default_text;
+}
+
+/// The integrations of a receiver, for [`simulation::replace_integrations`].
+pub mod notify {
+    #[doc(inline)]
+    pub use campana_integrations::{Integration, Kind};
+}

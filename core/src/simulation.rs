@@ -54,16 +54,15 @@ pub mod what_if;
 use alloc::{boxed::Box, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use crate::{
-    cli::Settings,
-    config::Config,
+use campana_base::{
     event::{Event, Level},
-    notify::{Integration, Kind, log::LogConfig},
     time::Now,
 };
+use campana_config::{Config, settings::Settings};
+use campana_integrations::{Integration, Kind, log::LogConfig};
 
 pub use self::error::ReplayError;
-pub use crate::view::forecast::ForecastNotification;
+pub use campana_snapshot::forecast::ForecastNotification;
 
 /// Receivers that accept everything and record their notifications. For a node whose integrations
 /// [only log](with_logging_integrations).

@@ -11,12 +11,13 @@ use std::{
     time::Instant,
 };
 
-use campana_core::{api::Response, metrics::Traffic};
 use campana_host::{
     log::Log,
     response::{RESPONSE_CHUNK_BYTES, Rest},
     unwind::log_panic,
 };
+use campana_snapshot::metrics::Traffic;
+use campana_web::api::Response;
 use hyper::{
     Method,
     body::{Body, Bytes, Frame, SizeHint},

@@ -7,8 +7,8 @@ use std::{
 };
 
 use async_io::Timer;
-use campana_core::api::EvictionQueue;
 use campana_host::clock::Clock;
+use campana_web::api::EvictionQueue;
 
 use crate::pace::{LEAVE_NOTICE, Phase};
 

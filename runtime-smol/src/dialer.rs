@@ -10,10 +10,8 @@ use std::{
 };
 
 use async_io::{Async, Timer};
-use campana_core::{
-    client::{SendError, egress::Egress, http::TlsConfig},
-    event::Event,
-};
+use campana_base::event::Event;
+use campana_client::{SendError, egress::Egress, http::TlsConfig};
 use campana_host::{
     dial::{CONNECT_WAIT, Race, Step},
     log::Log,

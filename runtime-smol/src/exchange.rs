@@ -15,7 +15,7 @@ use std::{
 };
 
 use async_io::Timer;
-use campana_core::client::{
+use campana_client::{
     Exchange, HttpResponse, Redirects, SendError, SendErrorKind,
     connection_plan::{ConnectionPlan, PoolKey, Tunnel, TunnelStep},
     response::BodyCollector,

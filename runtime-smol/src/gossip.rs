@@ -13,10 +13,11 @@ use std::{
 
 use async_io::{Async, Timer};
 use campana_core::{
-    cluster::{GOSSIP_PIPE_PACKETS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX},
-    cluster::{StreamCommand, StreamEvent},
     engine::Input,
     id::{ResolveId, StreamId},
+};
+use campana_gossip::{
+    GOSSIP_PIPE_PACKETS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX, StreamCommand, StreamEvent,
 };
 use campana_host::{
     gossip::{GOSSIP_LINGER, Sockets, Tls, canonical, for_socket_family, resolved},

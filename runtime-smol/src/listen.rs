@@ -10,11 +10,13 @@ use std::{
 };
 
 use async_io::{Async, Timer};
-use campana_core::{access::Peer, api::PLAIN_ON_TLS, event::Event};
+use campana_base::event::Event;
+use campana_config::access::Peer;
 use campana_host::{
     listen::{ACCEPT_PAUSE, HEADER_BYTES_MAX, REFUSED_BODY_WAIT},
     web::{Handshake, WebConfig},
 };
+use campana_web::api::PLAIN_ON_TLS;
 use futures_rustls::TlsAcceptor;
 use hyper::{
     Request,

@@ -24,9 +24,8 @@ use std::{
 };
 
 use async_io::{Async, Timer};
-use campana_core::{
-    api::Site, engine::Engine, engine::SHUTDOWN_GRACE, event::Event, metrics::Traffic,
-};
+use campana_base::event::Event;
+use campana_core::engine::{Engine, SHUTDOWN_GRACE};
 use campana_host::{
     event_loop::Resources,
     listen::CONNECTIONS_SHARE,
@@ -38,6 +37,8 @@ use campana_host::{
     storage::Writer,
     web::WebConfig,
 };
+use campana_snapshot::metrics::Traffic;
+use campana_web::api::Site;
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{

@@ -2,13 +2,13 @@
 
 use std::{net::SocketAddr, sync::atomic::Ordering::Relaxed};
 
+use campana_client::{Exchange, stream_protocol::StreamProtocol};
 use campana_core::{
-    client::{Exchange, stream_protocol::StreamProtocol},
-    cluster::StreamCommand,
     engine::{Engine, Input, RequestResult, Snapshot},
     id::{ResolveId, SendId, StreamId},
     time::Instant,
 };
+use campana_gossip::StreamCommand;
 use campana_host::{
     clock::Clock,
     event_loop::{Backend, EventLoop, Resources},

@@ -20,11 +20,12 @@ use std::{
 };
 
 use async_io::{Async, Timer};
-use campana_core::{api::ConnectionState, api::HEAD_GRACE, time};
+use campana_core::time;
 use campana_host::{
     clock::Clock,
     listen::{HEADER_WAIT, IDLE_WAIT, WRITE_WAIT},
 };
+use campana_web::api::{ConnectionState, HEAD_GRACE};
 use smol::{
     future,
     io::{AsyncRead, AsyncWrite},

@@ -6,12 +6,8 @@ use std::{
 };
 
 use async_io::Timer;
-use campana_core::{
-    access::{Actor, Peer},
-    api::{Admit, Head, Next, Query, ReportBody, Response, Routed, Site},
-    engine::{Input, RequestError, Served, Snapshot},
-    metrics::{ConcurrencyLimitReached, Traffic},
-};
+use campana_config::access::{Actor, Peer};
+use campana_core::engine::{Input, RequestError, Snapshot};
 use campana_host::{
     access::{AccessControl, Authentication, PendingLogin},
     clock,
@@ -23,6 +19,8 @@ use campana_host::{
     unwind::log_panic,
     web::WebConfig,
 };
+use campana_snapshot::metrics::{ConcurrencyLimitReached, Traffic};
+use campana_web::api::{Admit, Head, Next, Query, ReportBody, Response, Routed, Site};
 use http_body_util::BodyExt as _;
 use hyper::{
     HeaderMap, Method, Request, StatusCode,
@@ -120,7 +118,7 @@ pub(crate) async fn respond(
     let metrics_guard = MetricsGuard::new(&server.traffic, head.method.clone(), &response, begun);
     let tail = rest.map(|rest| Tail::new(rest, metrics_guard, &server.buffer_pool, server.log));
     if server.mailbox.is_traced.load(Relaxed) {
-        let served = head.with(|head| Served::new(head, &response, begun.elapsed()));
+        let served = head.with(|head| campana_web::api::served(head, &response, begun.elapsed()));
         server.mailbox.push(Input::Served(Box::new(served)));
     }
     let response = match server.web {

@@ -3,10 +3,8 @@
 use std::{io, process};
 
 use async_signal::{Signal, Signals};
-use campana_core::{
-    engine::Input,
-    event::{self, Event},
-};
+use campana_base::event::{self, Event};
+use campana_core::engine::Input;
 use campana_host::{log::Log, service_manager};
 use smol::stream::StreamExt as _;
 

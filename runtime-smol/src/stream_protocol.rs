@@ -4,7 +4,7 @@
 use std::time::Instant;
 
 use async_io::Timer;
-use campana_core::client::{
+use campana_client::{
     SendError,
     http::TlsConfig,
     stream_protocol::{IoRequest, StreamProtocol},

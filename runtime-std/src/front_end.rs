@@ -15,15 +15,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{
-    access::Peer,
-    api::{
-        ConnectionState, EvictionQueue, PLAIN_ON_TLS, ReportBody, Response,
-        frame::{self, Body, Frame, Refusal},
-    },
-    event::Event,
-    time,
-};
+use campana_base::event::Event;
+use campana_config::access::Peer;
+use campana_core::time;
 use campana_host::{
     clock::Clock,
     listen::{
@@ -33,6 +27,10 @@ use campana_host::{
     log::Log,
     response::{RESPONSE_CHUNK_BYTES, Rest},
     unwind::log_panic,
+};
+use campana_web::api::{
+    ConnectionState, EvictionQueue, PLAIN_ON_TLS, ReportBody, Response,
+    frame::{self, Body, Frame, Refusal},
 };
 use rustix::net::{RecvFlags, recv};
 use tiny_http::StatusCode;
@@ -667,11 +665,9 @@ fn bounded(room: usize, more: u64) -> Result<usize, CloseReason> {
 
 #[cfg(test)]
 mod tests {
-    use campana_core::{
-        api::Site,
-        cli::{ExternalUrl, Settings},
-        event::{Format, Level},
-    };
+    use campana_base::event::{Format, Level};
+    use campana_config::settings::{ExternalUrl, Settings};
+    use campana_web::api::Site;
 
     use super::*;
     use crate::{inner::INNER_MAX, mailbox::Mailbox};

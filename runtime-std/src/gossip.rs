@@ -11,12 +11,14 @@ use std::{
     time::Instant,
 };
 
+use campana_base::event::Event;
 use campana_core::{
-    cluster::{GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX},
-    cluster::{StreamCommand, StreamEvent},
     engine::Input,
-    event::Event,
     id::{ResolveId, StreamId},
+};
+use campana_gossip::{
+    GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX, StreamCommand,
+    StreamEvent,
 };
 use campana_host::{
     gossip::{Sockets, Tls, canonical, for_socket_family, resolved},
@@ -305,7 +307,7 @@ mod tests {
         time::Duration,
     };
 
-    use campana_core::event::{Format, Level};
+    use campana_base::event::{Format, Level};
     use campana_host::gossip::bind;
 
     use super::*;

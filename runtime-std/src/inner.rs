@@ -19,11 +19,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::api::frame::{Frame, TICKET};
 use campana_host::{
     clock,
     listen::{HEADER_BYTES_MAX, LARGE_BODY_BYTES},
 };
+use campana_web::api::frame::{Frame, TICKET};
 use tiny_http::{Response, Server};
 
 use crate::{line::ClientStream, streaming::StreamingResponse};

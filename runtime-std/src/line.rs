@@ -6,7 +6,7 @@ use std::{
     time::Instant,
 };
 
-use campana_core::access::Peer;
+use campana_config::access::Peer;
 use campana_host::{interrupt, listen::WRITE_WAIT, web::Handshake};
 use rustls::{ServerConnection, Stream};
 

@@ -9,10 +9,8 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    access::Actor,
-    engine::{Input, Request, RequestResult, Snapshot},
-};
+use campana_config::access::Actor;
+use campana_core::engine::{Input, Request, RequestResult, Snapshot};
 use campana_host::{event_loop, lanes::MAILBOX_MAX};
 
 /// A message to the event loop. Input from peers shares the one queue, as `Input`.

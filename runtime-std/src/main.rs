@@ -20,7 +20,9 @@ use std::{
     time::Instant,
 };
 
-use campana_core::{api::Site, cli::Settings, engine::Engine, event::Event};
+use campana_base::event::Event;
+use campana_config::settings::Settings;
+use campana_core::engine::Engine;
 use campana_host::{
     client::{Client, Mailer},
     event_loop::Resources,
@@ -30,6 +32,7 @@ use campana_host::{
     start::{self, Started, startup_failed},
     storage::Writer,
 };
+use campana_web::api::Site;
 use socket2::SockRef;
 
 use crate::{

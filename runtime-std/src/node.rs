@@ -10,14 +10,13 @@ use std::{
     time::Duration,
 };
 
+use campana_client::{Exchange, HttpResponse, SendError, stream_protocol::StreamProtocol};
 use campana_core::{
-    client::{Exchange, HttpResponse, SendError, stream_protocol::StreamProtocol},
-    cluster::StreamCommand,
-    engine::SHUTDOWN_GRACE,
-    engine::{Engine, Input, RequestResult, Snapshot},
+    engine::{Engine, Input, RequestResult, SHUTDOWN_GRACE, Snapshot},
     id::{ResolveId, SendId, StreamId},
     time::Instant,
 };
+use campana_gossip::StreamCommand;
 use campana_host::{
     client::{Client, Mailer},
     clock::Clock,

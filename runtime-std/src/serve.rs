@@ -8,15 +8,8 @@ use std::{
     time::Instant,
 };
 
-use campana_core::{
-    access::{Actor, Peer},
-    api::{
-        Admit, Head, Next, Response, Site,
-        frame::{Frame, TICKET},
-    },
-    engine::{Input, RequestError, Served},
-    metrics::Traffic,
-};
+use campana_config::access::{Actor, Peer};
+use campana_core::engine::{Input, RequestError};
 use campana_host::{
     access::{AccessControl, Authentication},
     clock,
@@ -26,6 +19,11 @@ use campana_host::{
     response::{self, Rest},
     unwind::log_panic,
     web::WebConfig,
+};
+use campana_snapshot::metrics::Traffic;
+use campana_web::api::{
+    Admit, Head, Next, Response, Site,
+    frame::{Frame, TICKET},
 };
 use tiny_http::{HTTPVersion, Header, Request, StatusCode};
 
@@ -221,7 +219,7 @@ impl Server {
             self.record(&response, method, begun);
         }
         if self.mailbox.is_traced.load(Relaxed) {
-            let served = Served::new(head, &response, begun.elapsed());
+            let served = campana_web::api::served(head, &response, begun.elapsed());
             self.mailbox.push(Input::Served(Box::new(served)));
         }
         (self.add_headers(response), streaming)

@@ -2,10 +2,8 @@
 
 use std::{io, process, thread};
 
-use campana_core::{
-    engine::Input,
-    event::{self, Event},
-};
+use campana_base::event::{self, Event};
+use campana_core::engine::Input;
 use campana_host::{log::Log, service_manager};
 use signal_hook::{
     consts::{SIGHUP, SIGINT, SIGTERM},

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::wire::memberlist::GOSSIP_PACKED_BYTES_MAX;
+use campana_gossip::memberlist::GOSSIP_PACKED_BYTES_MAX;
 use campana_host::{dial, gossip::Tls, send_error};
 use rustix::event::PollFlags;
 use rustls::{ClientConnection, Connection, ServerConnection};

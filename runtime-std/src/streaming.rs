@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use campana_core::api::Response;
 use campana_host::response::Rest;
+use campana_web::api::Response;
 
 /// A streamed response. The front end writes it at the client's pace and bypasses tiny_http, which
 /// would copy it four times.

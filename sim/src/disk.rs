@@ -2,10 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use campana_core::{
-    config::{TemplateFile, glob},
-    persist::DataFile,
-};
+use campana_config::{TemplateFile, glob};
+use campana_storage::persist::DataFile;
 
 use crate::rng::SimRng;
 

@@ -2,10 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use campana_core::{
-    cluster::Status,
-    time::{Instant, Stamp, Timestamp, rfc3339::write_millis},
-};
+use campana_core::time::{Instant, Stamp, Timestamp, rfc3339::write_millis};
+use campana_gossip::Status;
 
 use crate::{
     host::{HostId, HostSpec},
@@ -368,12 +366,12 @@ pub(crate) fn body(alerts: &[Posted<'_>]) -> String {
 }
 
 /// Returns whether a host took the alerts of a post. A 503 can mean that they are not durable yet.
-pub fn has_taken_alerts(response: &campana_core::api::Response) -> bool {
+pub fn has_taken_alerts(response: &campana_web::api::Response) -> bool {
     let is_taken = || String::from_utf8_lossy(&response.body).contains("the alerts were accepted");
     response.status == 200 || response.status == 503 && is_taken()
 }
 
-fn expect_ok(response: campana_core::api::Response) -> Result<(), String> {
+fn expect_ok(response: campana_web::api::Response) -> Result<(), String> {
     match response.status {
         200 => Ok(()),
         status => Err(format!("{status}: {}", String::from_utf8_lossy(&response.body))),

@@ -8,25 +8,27 @@ use std::{
     time::Duration,
 };
 
+use campana_base::{event::Event, rng::Seed};
+use campana_config::{
+    Config,
+    settings::{ExternalUrl, Settings},
+};
 use campana_core::{
-    api::Site,
-    cli::{ExternalUrl, Settings},
-    config::Config,
     engine::{
         Capability, Engine, Execute, Input, Output, RequestResult, Start, Work, WorkResult,
         gossip_settings, load_config,
     },
-    event::Event,
-    history,
     id::{AppendId, CallId, SendId},
-    metrics::Traffic,
-    nflog,
-    persist::{self, Saved, Step},
-    rng::Seed,
-    silence::Id,
     simulation::unsendable::{self, Unsendable},
     time::{Instant, Now, Reason, Timestamp, zone::LocalZone},
 };
+use campana_model::{nflog, silence::Id};
+use campana_snapshot::metrics::Traffic;
+use campana_storage::{
+    history,
+    persist::{self, Saved, Step},
+};
+use campana_web::api::Site;
 
 use crate::{clock::Clock, disk::Disk};
 

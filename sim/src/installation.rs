@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use campana_config::join_extensions;
 use campana_core::{
-    alert::AlertBatch,
-    config::join_extensions,
     label::Labels,
     time::{Stamp, Timestamp, rfc3339::write_millis},
 };
+use campana_model::alert::AlertBatch;
 use serde_json::{Value, json};
 
 use crate::{HostId, HostSpec, World};

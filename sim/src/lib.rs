@@ -5,7 +5,7 @@
 //! only through [`campana_core::Engine::turn`], so every decision is made by production code.
 //!
 //! ```
-//! use campana_sim::{HostSpec, World};
+//! use campana_sim_world::{HostSpec, World};
 //!
 //! let mut world = World::new(7);
 //! let config = "
@@ -20,7 +20,7 @@
 //! assert_eq!(world.receivers().received("pager").len(), 1);
 //! ```
 //!
-//! The package `campana-sim-check` builds random testing on this, and has the program
+//! The package `campana-sim` builds random testing on this, and has the program
 //! `campana-sim`.
 
 mod clock;

@@ -1,6 +1,6 @@
 //! A simulated SMTP server that accepts a message and replies with a configured code.
 
-use campana_core::client::{HttpResponse, SendError, smtp::Session, stream_protocol::IoRequest};
+use campana_client::{HttpResponse, SendError, smtp::Session, stream_protocol::IoRequest};
 
 /// The message that the server received, and the client's result.
 pub(crate) struct Submission {

@@ -8,10 +8,8 @@ mod requests;
 
 use std::{collections::BTreeMap, time::Duration};
 
-use campana_core::{
-    client::{Exchange, HttpResponse, SendError, SendErrorKind, smtp::Session},
-    time::Instant,
-};
+use campana_client::{Exchange, HttpResponse, SendError, SendErrorKind, smtp::Session};
+use campana_core::time::Instant;
 
 pub use self::{
     behaviour::Behaviour,

@@ -5,7 +5,7 @@
 //! [`Target`](play::Target): nodes on virtual time (see [`simulated`]) or real processes.
 //!
 //! ```
-//! use campana_sim::scenario::{Scenario, alert, at, firing};
+//! use campana_sim_world::scenario::{Scenario, alert, at, firing};
 //!
 //! let config = "
 //! route: {receiver: team, group_wait: 1s}
@@ -34,10 +34,8 @@ pub mod time;
 
 use std::sync::Arc;
 
-use campana_core::{
-    config::Config,
-    time::{Timestamp, zone::LocalZone},
-};
+use campana_config::Config;
+use campana_core::time::{Timestamp, zone::LocalZone};
 use serde_json::Value;
 
 pub use self::{

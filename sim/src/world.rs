@@ -6,17 +6,17 @@ mod gossip;
 
 use std::{collections::BTreeSet, time::Duration};
 
+use campana_base::event::{Event, Level};
+use campana_client::{Exchange, SendError, SendErrorKind, smtp::Session};
 use campana_core::{
-    api::{Admit, Head, Next, QueryContext, Response},
-    client::{Exchange, SendError, SendErrorKind, smtp::Session},
     engine::{self, Engine, Input, Output, Request},
-    event::{Event, Level},
     id::{CallId, SendId},
-    metrics::Process,
-    persist::Append,
     simulation::forecast,
     time::{Instant, Timestamp},
 };
+use campana_snapshot::metrics::Process;
+use campana_storage::persist::Append;
+use campana_web::api::{Admit, Head, Next, QueryContext, Response};
 
 use crate::{
     clock::START,

@@ -1,11 +1,12 @@
 //! Receivers that fail or reject notifications.
 
+use std::time::Duration;
+
 use campana_tests::scenario::{
     Behaviour::{Hangs, Refuses, Responds, RespondsAfter, RetryAfter},
     Scenario, alert, at, between, firing, resolved,
 };
 use serde_json::json;
-use std::time::Duration;
 
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![

@@ -15,8 +15,8 @@ use std::{
 };
 
 use campana_core::time::{Stamp, Timestamp, rfc3339::write_millis};
-use campana_sim::SimRng;
-use campana_sim_check::{
+use campana_sim_world::SimRng;
+use campana_sim::{
     model,
     schedule::{
         Alert, Attempt, Config, Ending, Event, Fault, Outage, OutageKind, Responder, Response,

@@ -4,7 +4,7 @@
 
 use std::{thread, time::Duration};
 
-use campana_sim::{Fleet, HostSpec, fleet::PAGER};
+use campana_sim_world::{Fleet, HostSpec, fleet::PAGER};
 use serde_json::json;
 
 use crate::cluster::{Member, PEER_TIMEOUT, SETTLE_TIMEOUT};

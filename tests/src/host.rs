@@ -10,7 +10,7 @@ use std::{
 };
 
 use campana_core::time::Timestamp;
-use campana_sim::scenario::{AlertSpec, Behaviour, Scenario, alerts_of, check::Notification};
+use campana_sim_world::scenario::{AlertSpec, Behaviour, Scenario, alerts_of, check::Notification};
 use serde_json::Value;
 use tempfile::TempDir;
 

@@ -1,6 +1,6 @@
 //! End-to-end tests: one scenario language and the drivers that run it.
 //!
-//! The same [`Scenario`](campana_sim::scenario::Scenario) runs in the simulator on virtual time,
+//! The same [`Scenario`](campana_sim_world::scenario::Scenario) runs in the simulator on virtual time,
 //! against both server binaries, and against the real Alertmanager (see [`drivers`]). This
 //! validates the scenarios: campana is expected to behave like Alertmanager, unless the scenario
 //! gives a reason for the difference.
@@ -23,7 +23,7 @@ pub mod trials;
 
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
-pub use campana_sim::scenario;
+pub use campana_sim_world::scenario;
 use tempfile::TempDir;
 
 /// Sets the flag that stops a test's background threads when it is dropped. Without it, a failed

@@ -7,15 +7,19 @@
 
 extern crate alloc;
 
-pub mod cow;
+pub mod abbreviate;
+pub mod cow_slab;
 pub mod event;
+pub mod go_literal;
 pub mod hash;
 pub mod id;
-pub mod instrument;
+pub mod json;
 pub mod map;
+pub mod metric;
+pub mod protobuf;
 pub mod rng;
+pub mod swar;
+pub mod text;
 pub mod time;
 pub mod timer;
-pub mod wire;
-#[doc(hidden)]
-pub mod word;
+pub mod url;

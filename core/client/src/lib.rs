@@ -1,4 +1,10 @@
-//! HTTP, OAuth 2, SMTP and gRPC clients and their settings, without I/O.
+//! Outbound protocol clients: HTTP (with proxies, redirects and access tokens), SMTP and gRPC, and
+//! the egress filter that applies to all of them.
+//!
+//! This crate is independent of message content and recipients: the integrations in
+//! `campana-integrations`, the event recorder and the tracer all use it. Runtimes perform the
+//! I/O for an [`Exchange`], or for a [`StreamProtocol`](stream_protocol::StreamProtocol) on a
+//! dedicated connection.
 //!
 //! This crate is an internal part of `campana-core`, which has the stable API.
 
@@ -7,13 +13,40 @@
 
 extern crate alloc;
 
-pub mod client;
-pub mod schema;
-pub mod wire;
-
-use campana_base::{hash, instrument, time};
-use campana_labels::label;
-use campana_template::template;
-// Public because the `schema!` macro names it.
+pub mod connection_plan;
+pub mod egress;
+pub mod exchange;
+pub mod files;
+pub mod grpc;
 #[doc(hidden)]
-pub use campana_yaml::yaml;
+pub mod header;
+pub mod http;
+#[doc(hidden)]
+pub mod http1;
+pub mod http2;
+pub mod oauth2;
+pub mod outcome;
+pub mod proxy;
+pub mod redactor;
+pub(crate) mod redirect;
+pub mod request;
+#[doc(hidden)]
+pub mod response;
+pub mod schema;
+pub mod secret;
+pub mod secret_cache;
+pub mod session;
+pub mod smtp;
+pub mod stream_protocol;
+#[doc(hidden)]
+pub mod url;
+
+pub use self::{
+    exchange::{Exchange, HttpResponse, SendError, SendErrorKind},
+    http::HttpConfig,
+    outcome::{Cause, Outcome},
+    redirect::Redirects,
+    request::{Request, Sender},
+    secret::{Environment, Secret, SecretSource},
+    session::{HttpSession, SessionInput},
+};

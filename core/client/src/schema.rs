@@ -34,10 +34,9 @@ pub use self::{
     keys::{concat_names, keys},
     structure::schema,
 };
-use crate::{
-    label::Mode,
-    yaml::{Cursor, Problem, ProblemKind},
-};
+
+use campana_labels::Mode;
+use campana_yaml::{Cursor, Problem, ProblemKind};
 
 /// The context for decoding a document.
 pub struct Context<'a> {

@@ -2,12 +2,10 @@
 
 use alloc::sync::Arc;
 
+use campana_base::time::{Stamp, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    label::{Labels, deserialize_shared_str},
-    time::{Stamp, Timestamp},
-};
+use crate::{Labels, deserialize_shared_str};
 
 /// A stored alert: its labels, annotations and times.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

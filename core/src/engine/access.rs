@@ -8,27 +8,32 @@ use alloc::{
     vec::Vec,
 };
 
-use super::state::State;
-use crate::{
-    access::{Actor, Permission, RefusalLimit, ScopeError},
-    alert::Entry,
-    config::Config,
+use campana_base::{
     event::SilenceChange,
-    history::audit::{AuditRecord, Outcome},
     id::CallId,
-    label::{Matchers, quote::quote},
+    time::{Instant, Now, Timestamp, rfc3339::utc_millis},
+};
+use campana_config::{
+    Config,
+    access::{Actor, Permission, RefusalLimit, ScopeError},
+};
+use campana_dispatch::state::State;
+use campana_labels::{Matchers, quote::quote};
+use campana_model::{
+    alert::Entry,
     nflog::hashes::{has, sorted},
     on_call::{
         Acknowledgement, AcknowledgementDraft, EscalationDraft, ManualEscalation, OnCallStore,
         Override,
     },
-    request::{IntegrationTestResult, Request, RequestError, Response},
     silence::{Draft, Silence, Table, wire::OTHERS},
-    time::{Instant, Now, Timestamp, rfc3339::utc_millis},
-    view::paged::Pages,
 };
+use campana_snapshot::{
+    paged::Pages,
+    request::{IntegrationTestResult, Request, RequestError, Response},
+};
+use campana_storage::history::audit::{ACKNOWLEDGE, AuditRecord, Outcome, describe};
 
-pub(super) const ACKNOWLEDGE: &str = "acknowledgement.create";
 pub(super) const EXPIRE_ACKNOWLEDGEMENT: &str = "acknowledgement.expire";
 const ESCALATE: &str = "escalation.create";
 pub(super) const OVERRIDE: &str = "override.create";
@@ -128,6 +133,7 @@ impl Auditor {
         self.actor = Some(actor.clone());
         let silences = state.silences().table();
         let answerer = Answerer { actor, state, pages, now: wall };
+        #[deny(clippy::wildcard_enum_match_arm, reason = "a new request needs its own arm")]
         match request {
             Request::PutSilence(draft) => self.check_draft(now, actor, draft, &silences, false)?,
             Request::PutSilences(drafts) => {
@@ -193,6 +199,7 @@ impl Auditor {
             | Request::ReportJob(_)
             | Request::Reload { dry_run: true }
             | Request::WhatIf(_) => {}
+            _ => unreachable!("every request has an arm, as the lint above checks"),
         }
         Ok(())
     }
@@ -468,12 +475,6 @@ fn check_raw_fields(
         return Ok(());
     }
     Err(ScopeError::ReservedAnnotation(OTHERS))
-}
-
-/// Returns the object of an audit record: the ID, if there is one, and the matcher sets.
-pub(super) fn describe(id: &str, sets: &[Matchers]) -> String {
-    let sets: Vec<String> = sets.iter().map(|set| set.to_string()).collect();
-    format!("{id} {}", sets.join(" or ")).trim_start().into()
 }
 
 /// As [`describe`], with the receiver that an escalation names.

@@ -6,15 +6,12 @@ use alloc::{
 };
 use core::net::{IpAddr, SocketAddr};
 
-use crate::{
-    cli::{self, Settings},
-    cluster,
-    config::{self, Config, ConfigError},
-    event::Event,
-    label::Mode,
-    persist::Saved,
-    rng::Seed,
+use campana_base::{event::Event, rng::Seed};
+use campana_config::{
+    Config,
+    settings::{self, Settings},
 };
+use campana_storage::persist::Saved;
 
 /// The inputs for creating an engine.
 #[derive(Debug)]
@@ -29,7 +26,7 @@ pub struct Start {
     /// The configuration.
     pub config: Arc<Config>,
     /// The cluster settings; `None` disables clustering.
-    pub gossip: Option<cluster::Settings>,
+    pub gossip: Option<campana_gossip::Settings>,
     /// The state that the last run stored.
     pub saved: Saved,
     /// The seed of all random number generators.
@@ -73,52 +70,9 @@ impl Start {
 
     /// Sets the cluster settings.
     #[must_use]
-    pub fn with_gossip(self, gossip: Option<cluster::Settings>) -> Self {
+    pub fn with_gossip(self, gossip: Option<campana_gossip::Settings>) -> Self {
         Self { gossip, ..self }
     }
-}
-
-/// Parses and resolves a configuration file according to `settings`. The result's warnings include
-/// the lint warnings.
-///
-/// # Errors
-/// All errors in the file.
-pub fn load_config(text: &[u8], settings: &Settings) -> Result<Config, ConfigError> {
-    load_config_with(text, settings, config::Warnings::Find)
-}
-
-pub(crate) fn load_config_with(
-    text: &[u8],
-    settings: &Settings,
-    warnings: config::Warnings,
-) -> Result<Config, ConfigError> {
-    let file = settings.config_file.as_deref();
-    let origin = config::Origin {
-        file: file.unwrap_or(config::EMBEDDED),
-        directory: file
-            .and_then(|file| file.rsplit_once('/'))
-            .map_or("", |(directory, _)| directory),
-    };
-    let rules =
-        config::LoadOptions { mode: label_mode(settings), retention: settings.data_retention };
-    let expansion = match &settings.variables {
-        None => config::Expansion::Placeholders,
-        Some(variables) if settings.config_expand_env => config::Expansion::Values(variables),
-        Some(_) => config::Expansion::Off,
-    };
-    let mut config = config::load_with(text, &origin, &rules, expansion, warnings)?
-        .in_zone(&settings.local_zone);
-    if warnings == config::Warnings::Find {
-        config.warnings.extend(config::lint_warnings(&config, text));
-    }
-    if !settings.features.event_recorder {
-        config.event_recorder = None;
-    } else if config.event_recorder.iter().any(|recorder| !recorder.kafka_outputs.is_empty()) {
-        let text = "event_recorder: kafka_outputs are not available in this version; use \
-            webhook_outputs with an endpoint that forwards events to Kafka";
-        return Err(config::refuse(&origin, text));
-    }
-    Ok(config)
 }
 
 /// Returns the cluster settings for a node that advertises the address `advertise`.
@@ -128,12 +82,17 @@ pub(crate) fn load_config_with(
 pub fn gossip_settings(
     settings: &Settings,
     advertise: SocketAddr,
-) -> Result<cluster::Settings, String> {
+) -> Result<campana_gossip::Settings, String> {
     let given = &settings.cluster;
-    let gossip = cluster::Settings {
+    let gossip = campana_gossip::Settings {
         name: given.peer_name.clone().unwrap_or_default(),
         advertise,
-        peers: given.peers.iter().filter(|peer| !cli::has_invalid_port(peer)).cloned().collect(),
+        peers: given
+            .peers
+            .iter()
+            .filter(|peer| !settings::has_invalid_port(peer))
+            .cloned()
+            .collect(),
         gossip_interval: given.gossip_interval,
         push_pull_interval: given.pushpull_interval,
         tcp_timeout: given.tcp_timeout,
@@ -161,28 +120,17 @@ pub fn gossip_start(
     settings: &Settings,
     bound: SocketAddr,
     own: impl IntoIterator<Item = IpAddr>,
-) -> Result<(cluster::Settings, Option<Event>), String> {
+) -> Result<(campana_gossip::Settings, Option<Event>), String> {
     let given = &settings.cluster;
     let allow_public = given.allow_insecure_public_advertise_address_discovery;
-    let found = cluster::advertised(
+    let found = campana_gossip::advertised(
         given.advertise_address.as_deref(),
         bound,
-        cluster::OwnAddresses::new(own).choose(allow_public),
+        campana_gossip::OwnAddresses::new(own).choose(allow_public),
         &given.peers,
     )
     .map_err(|err| alloc::format!("--cluster.advertise-address: {err}"))?;
     let gossip = gossip_settings(settings, found.address)?;
     let address = found.address.to_string();
     Ok((gossip, found.is_unroutable.then_some(Event::AdvertiseUnroutable { address })))
-}
-
-/// Returns the parsing mode for label names and matchers that the settings select.
-pub(super) fn label_mode(settings: &Settings) -> Mode {
-    if settings.features.classic_mode {
-        Mode::Classic
-    } else if settings.features.utf8_strict_mode {
-        Mode::Utf8
-    } else {
-        Mode::Fallback
-    }
 }

@@ -2,12 +2,13 @@
 
 use alloc::{boxed::Box, collections::VecDeque};
 
-use super::{Garbage, Output, Work};
-use crate::{
-    delivery::Ids,
+use campana_base::{
     event::{Event, Level},
     id::WorkId,
 };
+use campana_dispatch::delivery::Ids;
+
+use super::{Garbage, Output, Work};
 
 /// The queue of outputs, and the counters that identify their results.
 #[derive(Debug)]
@@ -43,6 +44,11 @@ impl Effects {
         if event.level() >= self.log_level {
             self.push(Output::Log(event));
         }
+    }
+
+    /// Returns [`log`](Self::log) as a function, for the components that only log.
+    pub(super) fn logger(&mut self) -> impl FnMut(Event) {
+        |event| self.log(event)
     }
 
     /// Requests a job on a worker, and returns the id of its result.

@@ -9,21 +9,23 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{
+use campana_base::{
+    hash::{xxh64, xxh64_seeded},
+    time::Timestamp,
+};
+use campana_dispatch::{
     notifier::{LEASES, LeaseMessage},
     state::lapses::{LAPSES, LapseMessage},
 };
-use crate::{
-    cluster::{Record, RecordInfo, StateChunk, StateRequest},
-    hash::{xxh64, xxh64_seeded},
+use campana_gossip::{
+    Record, RecordInfo, StateChunk, StateRequest,
+    payload::{NFLOG_KEY, SILENCES_KEY},
+};
+use campana_model::{
+    mesh,
     nflog::{self, Notified},
     on_call::{OnCallSnapshot, record},
     silence::{self, Silences},
-    time::Timestamp,
-    wire::{
-        gossip::{NFLOG_KEY, SILENCES_KEY},
-        mesh,
-    },
 };
 
 /// The approximate minimum size of an encoded record.

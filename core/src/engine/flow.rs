@@ -11,24 +11,23 @@ use alloc::{
 };
 use core::ops::Range;
 
-use super::{
-    Engine, Handled, Output, Records, Work, access,
+use campana_base::{
+    event::{Event, SilenceChange},
+    id::{AlertId, FlushId, GroupId},
+    time::{Instant, Now, Timestamp},
+};
+use campana_config::{Config, Receiver};
+use campana_dispatch::{
     context::Context,
+    delivery::{Effect, End, Finished, Role},
     dispatcher::{
         self, Dispatcher,
         retries::{Retry, Subject},
     },
-    exchange::FullState,
     notification_log::{self, Merged, is_outside},
     notifier::{self, Report},
-    observation::Observation,
     on_call::{self, Selection, acknowledge, escalate, evidence, false_alarms, hold, submissions},
-    parts::Parts,
-    phase::{Phase, Scope},
     pipeline::Flush,
-    recorder::Recorder,
-    replication::Notice,
-    scheduler::Task,
     state::{
         NewStart,
         lapses::{Lapse, LapseMessage},
@@ -36,30 +35,39 @@ use super::{
     },
     submission::{NO_FLUSH, Submission},
 };
-use crate::{
+use campana_gossip::{Cluster, Source};
+use campana_integrations::Integration;
+use campana_labels::Labels;
+use campana_model::{
     alert::{
         self, AlertBatch, AlertTimes, Change, Rejected,
         firing::{self, Evidence, Transition, Update},
     },
-    cluster::{Cluster, Source},
-    config::{Config, Receiver},
-    delivery::{Effect, End, Finished, Role},
-    event::{Event, SilenceChange},
     group::{DeliveryError, FlushResult, KeepResolved},
-    id::{AlertId, FlushId, GroupId},
-    label::Labels,
-    metrics::Suppressed,
     nflog::{self, Notified},
-    notify::Integration,
-    on_call::job_result::{JobReport, Outcome},
     on_call::{
         AcknowledgementDraft, AcknowledgementError, Escalated, EscalationDraft, OverrideDraft,
+        job_result::{JobReport, Outcome},
         record::{self, Record},
         store::Changed,
     },
-    request::{RequestError, Response},
     silence::{self, Draft, Id, SetError, Silence},
-    time::{Instant, Now, Timestamp},
+};
+use campana_snapshot::{
+    metrics::Suppressed,
+    request::{RequestError, Response},
+};
+use campana_storage::history::audit::ACKNOWLEDGE;
+
+use super::{
+    Engine, Handled, Output, Records, Work, access,
+    exchange::FullState,
+    observation::Observation,
+    parts::Parts,
+    phase::{Phase, Scope},
+    recorder::Recorder,
+    replication::Notice,
+    scheduler::Task,
 };
 
 /// Maximum groups flushed per call. Remaining groups make the deadline "now", so that inputs are
@@ -235,7 +243,7 @@ impl Engine {
 
     /// Adds an alert to each of its groups that does not contain it yet.
     pub(super) fn place(&mut self, now: Now, id: AlertId) {
-        self.state.place(now, id, &mut self.effects, |group, tree| {
+        self.state.place(now, id, &mut self.effects.logger(), |group, tree| {
             self.storage.note_group(now, group, tree)
         });
     }
@@ -970,7 +978,7 @@ impl Engine {
             AcknowledgementError::NoAlerts => RequestError::NothingToAcknowledge,
             error => RequestError::Invalid(error.to_string()),
         })?;
-        self.auditor.on_acknowledgement_changed(access::ACKNOWLEDGE, &new);
+        self.auditor.on_acknowledgement_changed(ACKNOWLEDGE, &new);
         Ok(Handled::Journaled(Ok(Response::Acknowledged(new.id)), "the alerts were acknowledged"))
     }
 

@@ -1,5 +1,5 @@
 //! Records history in small files in the data directory, which are kept for the retention period.
-//! See [`crate::history`].
+//! See [`campana_storage::history`].
 //!
 //! The event loop only collects notes. Periodically it passes them, with the writer, to a worker,
 //! which returns the writer and the encoded bytes. At most one job and one write are in flight.
@@ -13,25 +13,27 @@ pub(crate) mod record;
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
+use campana_base::{
+    event::Event,
+    id::{Counter, RecordId, WorkId},
+    time::{Deadline, Instant, Now, Reason, Timestamp},
+};
+use campana_config::settings::Settings;
+use campana_storage::{
+    history::{
+        Lifecycle, Writer,
+        detail::{Detail, HISTORY_WAIT, State},
+        file_name,
+    },
+    persist::{HistoryFile, Saved, Volume},
+};
+
 use self::{
     mutes::RecordedMutes,
     packing::{InitialState, NewFile, Note, NoteKind},
     record::HISTORY_STATE_MAX,
 };
 use super::{Output, Work, effects::Effects, observation::ObserverContext};
-use crate::{
-    cli::Settings,
-    event::Event,
-    history::{
-        Lifecycle, Writer,
-        detail::{Detail, HISTORY_WAIT, State},
-        file_name,
-    },
-    id::{Counter, RecordId, WorkId},
-    persist::{HistoryFile, Saved, Volume},
-    time::{Deadline, Instant, Now, Reason, Timestamp},
-    view,
-};
 
 pub use self::packing::{Packed, Packing};
 
@@ -330,9 +332,9 @@ impl History {
     }
 
     /// Returns the size and start time of the stored history.
-    pub(super) fn size(&self) -> view::disk::History {
+    pub(super) fn size(&self) -> campana_snapshot::disk::History {
         let since = self.files.front().map_or(0, |first| first.began);
-        view::disk::History {
+        campana_snapshot::disk::History {
             since: Timestamp::from_micros(since),
             bytes: self.files.iter().map(|file| file.bytes).sum(),
             bytes_max: self.size_max,

@@ -6,30 +6,33 @@ use core::{
     net::{IpAddr, SocketAddr},
 };
 
-use super::{
-    exchange::{EncodedState, FullState, Records},
-    history::{Packed, Packing},
-    reloader::{Regroup, Regrouped},
-    resume::Checkpoint,
-    tracing::Served,
-};
-use crate::{
-    access::Actor,
-    cli::Settings,
-    client::{Exchange, HttpResponse, SendError, grpc::Call, smtp::Session},
-    cluster::{self, Source, StreamCommand, StreamEvent},
-    config::{Config, ConfigError, RequiredFiles, TemplateFile},
-    delivery::{StepDone, StepWork},
+use campana_base::{
     event::Event,
-    history::audit::AuditRecord,
     id::{
         AppendId, CallId, ReadId, RecordId, Requester, ResolveId, SaveId, SendId, StreamId, WorkId,
         WorkOwner,
     },
-    persist::Append,
-    request::{Request, RequestResult},
     time::{Instant, Timestamp},
-    view::{View, compared::Comparison},
+};
+use campana_client::{Exchange, HttpResponse, SendError, grpc::Call, smtp::Session};
+use campana_config::{
+    Config, ConfigError, RequiredFiles, TemplateFile, access::Actor, settings::Settings,
+};
+use campana_dispatch::delivery::{StepDone, StepWork};
+use campana_gossip::{Source, StreamCommand, StreamEvent};
+use campana_snapshot::{
+    View,
+    compared::Comparison,
+    request::{Request, RequestResult},
+};
+use campana_storage::{history::audit::AuditRecord, persist::Append};
+
+use super::{
+    Served,
+    checkpoint::Checkpoint,
+    exchange::{EncodedState, FullState, Records},
+    history::{Packed, Packing},
+    reloader::{Regroup, Regrouped},
 };
 
 /// An event that the runtime passes to the engine.
@@ -103,13 +106,13 @@ impl Input {
 }
 
 /// An action that the engine asks the runtime to perform. A runtime gets a variant that is newer
-/// than itself only if it declares a [capability](crate::cli::Capability).
+/// than itself only if it declares a [capability](campana_config::settings::Capability).
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Output {
     /// Write bytes at an offset of a journal file. Sync the file if requested, and the directory if
     /// the file is new. At most one append is in flight, unless
-    /// [writes may overtake syncs](crate::cli::Capability::OrderedWrites).
+    /// [writes may overtake syncs](campana_config::settings::Capability::OrderedWrites).
     Append(Append),
     /// Cancel an HTTP request or an email; its [`Input::Sent`] will be ignored.
     Cancel(SendId),
@@ -127,7 +130,7 @@ pub enum Output {
     Grpc(SendId, Box<Call>, Instant),
     /// Write an event to the log.
     Log(Event),
-    /// Send an email: run the [`StreamProtocol`](crate::client::stream_protocol::StreamProtocol),
+    /// Send an email: run the [`StreamProtocol`](campana_client::stream_protocol::StreamProtocol),
     /// with the instant as its deadline. [`Input::Sent`] returns the result.
     Mail(SendId, Box<Session>, Instant),
     /// Read a whole file.
@@ -196,7 +199,7 @@ pub enum Work {
     /// Run the next part of a long job.
     Part(Box<dyn Part>),
     /// Decode a large message from a peer.
-    ReadStream(Box<cluster::Unread>),
+    ReadStream(Box<campana_gossip::Unread>),
     /// Regroup a large number of alerts for a reload.
     Regroup(Box<Regroup>),
     /// Compute the report of a reload dry run.
@@ -282,7 +285,7 @@ pub enum WorkResult {
     /// The result of a step of a delivery attempt.
     Step(Box<StepDone>),
     /// The decoded content of a large message from a peer.
-    StreamRead(Box<cluster::Read>),
+    StreamRead(Box<campana_gossip::Read>),
 }
 
 impl Work {

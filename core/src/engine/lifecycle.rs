@@ -13,54 +13,58 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{
-    Engine, Input, Regroup, Start,
+use campana_base::{
+    event::{Event, Part},
+    id::{AlertId, CallId, GroupId},
+    rng::{Rng, Seed, Stream},
+    time::{Now, Stamp, Timestamp},
+};
+use campana_config::{Config, Receiver, build::Build, settings::Settings};
+use campana_dispatch::{
+    delivery::Deliveries,
     dispatcher::{self, Dispatcher},
-    effects::Effects,
-    history,
     naming::integration_name,
     notification_log::{
         Abandoned, KnownConfig, MovedPending, Mover, NotificationLog, ReturnedEntries,
     },
     notifier::Notifier,
+    on_call::OnCall,
+    state::{NewStart, RestoredAlerts, State},
+};
+use campana_gossip::Cluster;
+use campana_integrations::Integration;
+use campana_model::{
+    alert::{
+        Alert, AlertBatch,
+        firing::{Cause, End},
+    },
+    group::{self, FlushInProgress, Groups},
+    nflog::{Log, Notified},
+    on_call::OnCallStore,
+    silence::{self, Silence},
+};
+use campana_snapshot::{View, request::Request};
+use campana_storage::{
+    history::{
+        detail::{self, AlertState, Detail, Redirected, Timer},
+        script::{Failure, LONG, Restart, RunningState},
+    },
+    persist::{self, RunLength, Saved},
+};
+
+use super::{
+    Engine, Input, Regroup, Start,
+    effects::Effects,
+    history,
     observation::Observation,
     observers::Observers,
-    on_call::OnCall,
     parts::Parts,
     phase::Scope,
     regrouping,
     reloader::{Loading, PostponedAlerts, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
-    state::{NewStart, RestoredAlerts, State},
     storage::Storage,
-};
-use crate::{
-    alert::{
-        Alert, AlertBatch,
-        firing::{Cause, End},
-    },
-    cli::Settings,
-    cluster::Cluster,
-    config::{Config, Receiver},
-    delivery::Deliveries,
-    event::{Event, Part},
-    group::{self, FlushInProgress, Groups},
-    history::{
-        detail::{self, AlertState, Detail, Redirected, Timer},
-        script::{Failure, LONG, Restart, RunningState},
-    },
-    id::{AlertId, CallId, GroupId},
-    metrics,
-    nflog::{Log, Notified},
-    notify::Integration,
-    on_call::OnCallStore,
-    persist::{self, RunLength, Saved},
-    request::Request,
-    rng::{Rng, Seed, Stream},
-    silence::{self, Silence},
-    time::{Now, Stamp, Timestamp},
-    view::View,
 };
 
 // Start.
@@ -73,7 +77,7 @@ impl Engine {
         let last_config =
             KnownConfig::extract(&mut saved.nflog).filter(|_| saved.merged_after.is_none());
 
-        let user_agent = format!("Alertmanager/{}", metrics::Build::this().compatible);
+        let user_agent = format!("Alertmanager/{}", Build::this().compatible);
         let rng = |stream| Rng::new(seed, stream);
         let backoff = rng(Stream::Delivery);
         let nonces = rng(Stream::Nonce);
@@ -194,7 +198,7 @@ impl Engine {
         let (ended, firing): (Vec<AlertId>, Vec<AlertId>) = restored.into_iter().partition(is_over);
         self.state.reserve_groups(saved.groups.len().min(firing.len()));
         for id in firing {
-            self.state.place(now, id, &mut self.effects, |_, _| {});
+            self.state.place(now, id, &mut self.effects.logger(), |_, _| {});
         }
         // Alerts that are unknown here may be known to peers.
         let checks_absent = has_alerts && self.settings.cluster.peers.is_empty();
@@ -321,7 +325,8 @@ impl Engine {
             None
         } else {
             let old_groups = self.state.group_states(now, &old);
-            let old_routes = super::notification_log::OldRoutes::new(&old, self.state.alerts());
+            let old_routes =
+                campana_dispatch::notification_log::OldRoutes::new(&old, self.state.alerts());
             regrouping::regroup(now, &mut self.state, &mut self.nflog, &old);
             Some((old_groups, old_routes))
         };

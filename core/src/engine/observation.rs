@@ -2,39 +2,43 @@
 
 use alloc::{collections::BTreeSet, string::String, sync::Arc};
 
-use super::{
+use campana_base::{
+    event::{Event, SilenceChange},
+    id::{AlertId, DeliveryId, FlushId, SendId},
+    time::{Now, Timestamp},
+};
+use campana_client::Cause;
+use campana_config::{Config, settings::Settings};
+use campana_dispatch::{
+    delivery::{Attempted, Deliveries, Finished},
     notification_log::{Abandoned, NotificationLog},
     notifier::{AcceptedReply, Notifier, Undelivered, Wait},
     pipeline::Flush,
     state::Downtime,
-    storage::Storage,
 };
-use crate::{
+use campana_gossip::Cluster;
+use campana_integrations::{
+    Notification,
+    attempt::{AttemptWarnings, FallbackReport},
+};
+use campana_model::{
     alert::{
         PostedRef, Store,
         firing::{End, Update},
     },
-    cli::Settings,
-    client::Cause,
-    cluster::Cluster,
-    config::Config,
-    delivery::{Attempted, Deliveries, Finished},
-    event::{Event, SilenceChange},
     group::{FlushResult, Groups},
     health::Checked,
-    history::{audit::AuditRecord, detail::Detail},
-    id::{AlertId, DeliveryId, FlushId, SendId},
     inhibit::Inhibitor,
     nflog,
-    notify::{
-        Notification,
-        attempt::{AttemptWarnings, FallbackReport},
-    },
     on_call::{Acknowledgement, OnCallStore, store::Changed},
-    persist::Append,
     silence::{Id, Silences},
-    time::{Now, Timestamp},
 };
+use campana_storage::{
+    history::{audit::AuditRecord, detail::Detail},
+    persist::Append,
+};
+
+use super::storage::Storage;
 
 /// The read-only state of the engine that observers can use.
 pub(super) struct ObserverContext<'a> {
@@ -175,7 +179,7 @@ pub(super) enum Observation<'a> {
     Audited(&'a AuditRecord),
     /// A reply has acknowledged alerts, or nothing.
     ReplyAccepted(&'a AcceptedReply),
-    ReplyIgnored(&'a crate::history::detail::IgnoredReply),
+    ReplyIgnored(&'a campana_storage::history::detail::IgnoredReply),
     /// Something happened in the cluster.
     Cluster(&'a Event),
     /// A circumstance that only a replay needs.

@@ -16,40 +16,46 @@ use alloc::{
 };
 use core::time::Duration;
 
-use self::what_if::WhatIfs;
-use super::{
-    Output, PartResult,
-    effects::Effects,
-    history::History,
+use campana_base::{
+    event::{Event, Level, Part, SilenceChange},
+    id::{CallId, ReadId, SendId, WorkId},
+    rng::{Rng, Seed, Stream},
+    time::{Deadline, Now, earliest_of},
+};
+use campana_client::{Exchange, HttpResponse, SendError};
+use campana_config::{Config, settings::Settings};
+use campana_dispatch::{
+    delivery::{Deliveries, End, Finished},
     naming::{integration_id, integration_id_of, integration_name},
     notification_log::Abandoned,
-    observation::{Observation, ObserverContext},
-    recorder::{EVENT_DRAIN, Recorder},
-    tracing::{SPAN_DRAIN, Served, Tracer},
 };
-use crate::{
-    cli::Settings,
-    client::{Exchange, HttpResponse, SendError},
-    config::{self, Config},
+use campana_integrations::{
+    Integration,
+    attempt::{AttemptWarnings, FallbackReport},
+};
+use campana_model::{
     decision_log::{DecisionKind, DecisionLog, Record},
-    delivery::{Deliveries, End, Finished},
     digest_key::is_digest,
-    event::{Event, Level, Part, SilenceChange},
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
-    id::{CallId, ReadId, SendId, WorkId},
-    metrics::{FailureReason, Metrics, Suppressed},
     nflog::{self, SkipReason},
-    notify::{
-        Integration,
-        attempt::{AttemptWarnings, FallbackReport},
-    },
-    persist::Saved,
-    request::{IntegrationTestResult, WhatIfRequest},
-    rng::{Rng, Seed, Stream},
     silence::Silence,
-    time::{Deadline, Now, earliest_of},
-    view::compared::WhatIfJob,
+};
+use campana_snapshot::{
+    compared::WhatIfJob,
+    metrics::{FailureReason, Metrics, Suppressed},
+    request::{IntegrationTestResult, WhatIfRequest},
+};
+use campana_storage::persist::Saved;
+
+use self::what_if::WhatIfs;
+use super::{
+    Output, PartResult, Served,
+    effects::Effects,
+    history::History,
+    observation::{Observation, ObserverContext},
+    recorder::{EVENT_DRAIN, Recorder},
+    tracing::{SPAN_DRAIN, Tracer},
 };
 
 /// How many abandoned alerts one log line names.
@@ -790,7 +796,7 @@ fn log_flush_end(cx: &ObserverContext<'_>, flush_result: &FlushResult, mut log: 
 
 fn log_config(cx: &ObserverContext<'_>, config: &Config, mut log: impl FnMut(Event)) {
     let file = cx.settings.config_file.clone();
-    let named = file.as_deref().unwrap_or(config::EMBEDDED);
+    let named = file.as_deref().unwrap_or(campana_config::EMBEDDED);
     for warning in &config.warnings {
         log(Event::ConfigurationWarning { warning: config.warning_text(named, warning) });
     }

@@ -1,7 +1,8 @@
 //! The components that one step of the delivery path borrows from the node.
 
-use super::{context::Context, dispatcher::Dispatcher, notifier::Notifier, on_call::OnCall};
-use crate::delivery::Ids;
+use campana_dispatch::{
+    context::Context, delivery::Ids, dispatcher::Dispatcher, notifier::Notifier, on_call::OnCall,
+};
 
 /// The components of the delivery path, and the state that they borrow.
 pub(super) struct Parts<'a> {

@@ -23,6 +23,18 @@ use alloc::{
 };
 use core::time::Duration;
 
+use campana_base::{
+    event::Event,
+    id::{Counter, FlushId, GroupId, ReadId, RecordId, SendId},
+    rng::Rng,
+    time::{self, Deadline, Instant, Now, earliest},
+};
+use campana_client::{HttpResponse, SendError, SessionInput};
+use campana_config::{Config, settings::Settings};
+use campana_gossip::Cluster;
+use campana_integrations::NotificationAlert;
+use campana_snapshot::metrics::Recorder as Counts;
+
 use self::{
     fragments::Fragments,
     json::{Format, Json},
@@ -32,18 +44,6 @@ use self::{
     webhook::{Context, State, Webhook},
 };
 use super::{Output, effects::Effects, observation::ObserverContext};
-use crate::{
-    cli::Settings,
-    client::{HttpResponse, SendError, SessionInput},
-    cluster::Cluster,
-    config::Config,
-    event::Event,
-    id::{Counter, FlushId, GroupId, ReadId, RecordId, SendId},
-    metrics::Recorder as Counts,
-    notify::NotificationAlert,
-    rng::Rng,
-    time::{self, Deadline, Instant, Now, earliest},
-};
 
 /// Maximum events passed to the outputs at once.
 pub(crate) const EVENTS_PER_WRITE_MAX: usize = 1024;

@@ -2,16 +2,17 @@
 
 use alloc::vec::Vec;
 
-use super::{
-    effects::Effects,
-    notification_log::{EntryGroups, NotificationLog, OldRoutes, is_outside},
-    state::{GroupChanges, MovedGroup, State},
-};
-use crate::{
-    config::Config,
+use campana_base::{
     id::{AlertId, GroupId},
     time::Now,
 };
+use campana_config::Config;
+use campana_dispatch::{
+    notification_log::{EntryGroups, NotificationLog, OldRoutes, is_outside},
+    state::{GroupChanges, MovedGroup, State},
+};
+
+use super::effects::Effects;
 
 /// Regroups all alerts by the current routes, and copies the log entries of each group that gets
 /// another key. Returns the removed groups, ascending.
@@ -67,14 +68,14 @@ pub(super) fn adopt_entries(
     log.adopt_moved(&state.lend(now), ended, &groups);
     for &id in ended {
         if state.alerts().get(id).is_some_and(|entry| log.is_open_anywhere(state.config(), entry)) {
-            state.place(now, id, fx, |_, _| {});
+            state.place(now, id, &mut fx.logger(), |_, _| {});
         }
     }
     groups.update(&state.lend(now), log);
     let unconfirmed = log.adopt_regrouped(&state.lend(now), &groups);
     groups.update(&state.lend(now), log);
     for id in unconfirmed {
-        state.place(now, id, fx, |_, _| {});
+        state.place(now, id, &mut fx.logger(), |_, _| {});
     }
     if checks_absent {
         log.mark_absent_unconfirmed(&state.lend(now), &groups);

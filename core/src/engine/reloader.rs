@@ -2,7 +2,7 @@
 //!
 //! Nothing changes until the new configuration is completely read and resolved. Alerts, silences,
 //! the notification log and every group that exists in both configurations are kept, with their
-//! timers and flushes in progress; see [`crate::group::Groups::compare`].
+//! timers and flushes in progress; see [`campana_model::group::Groups::compare`].
 //!
 //! A dry run loads the file but only reports what would change.
 
@@ -21,18 +21,25 @@ use alloc::{
 pub use self::job::{Regroup, Regrouped};
 use self::regroup::Regrouping;
 pub(super) use self::regroup::{PostponedAlerts, Progress};
-use super::{Output, ReloadDryRun, Work, effects::Effects};
-use crate::{
-    access::TokenError,
-    cli::{Capability, Settings},
-    config::{Config, ConfigError, RequiredFiles, TemplateFile, join_extensions},
+
+use campana_base::{
     event::Event,
     id::{CallId, ReadId, Requester, WorkId},
-    on_call::Roster,
-    request::{RequestError, Response},
     time::Timestamp,
-    view::View,
 };
+use campana_config::{
+    Config, ConfigError, RequiredFiles, TemplateFile,
+    access::TokenError,
+    join_extensions,
+    settings::{Capability, Settings},
+};
+use campana_model::on_call::Roster;
+use campana_snapshot::{
+    View,
+    request::{RequestError, Response},
+};
+
+use super::{Output, ReloadDryRun, Work, effects::Effects};
 
 /// The reload in progress, and the calls that wait for reloads.
 #[derive(Debug, Default)]
@@ -205,7 +212,7 @@ impl Reloader {
         }
         let Some(file) = &settings.config_file else {
             return self.on_main_file(
-                crate::config::built_in(settings.extensions_file.is_some()),
+                campana_config::built_in(settings.extensions_file.is_some()),
                 settings,
                 fx,
             );

@@ -3,24 +3,31 @@
 use alloc::{boxed::Box, string::String, vec::Vec};
 use core::{fmt::Write as _, time::Duration};
 
+use campana_base::{
+    event::Event,
+    hash::xxh64,
+    rng::{Rng, Seed, Stream},
+    time::{Deadline, Instant, Now},
+};
+use campana_dispatch::{
+    notifier::{LEASES, LeaseMessage},
+    state::lapses::{LAPSES, LapseMessage},
+};
+use campana_gossip::{
+    Cluster, Effect, Source, StateRequest,
+    payload::{NFLOG_KEY, SILENCES_KEY},
+};
+use campana_model::{
+    nflog,
+    on_call::record,
+    silence::{self, Silences},
+};
+use campana_snapshot::metrics::Metrics;
+
 use super::{
     Output, Records, Work,
     effects::Effects,
     exchange::{encode_entry, encode_silence},
-    notifier::{LEASES, LeaseMessage},
-    state::lapses::{LAPSES, LapseMessage},
-};
-use crate::{
-    cluster::{self, Cluster, Effect, Source, StateRequest},
-    event::Event,
-    hash::xxh64,
-    metrics::Metrics,
-    nflog,
-    on_call::record,
-    rng::{Rng, Seed, Stream},
-    silence::{self, Silences},
-    time::{Deadline, Instant, Now},
-    wire::gossip::{NFLOG_KEY, SILENCES_KEY},
 };
 
 /// Maximum bytes of a peer's message, or of its records, that are decoded inline. Larger ones are
@@ -54,7 +61,7 @@ pub(super) enum Notice {
 }
 
 impl Replication {
-    pub(super) fn new(now: Now, settings: Option<cluster::Settings>, seed: Seed) -> Self {
+    pub(super) fn new(now: Now, settings: Option<campana_gossip::Settings>, seed: Seed) -> Self {
         let create = |settings| Cluster::new(now, settings, Rng::new(seed, Stream::Cluster));
         Self { cluster: settings.map(create) }
     }

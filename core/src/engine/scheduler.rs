@@ -11,7 +11,8 @@ pub(super) use self::{
     shutdown::ShutdownStep,
     task::{BatchSize, Task},
 };
-use crate::time::{Deadline, Instant, Reason};
+
+use campana_base::time::{Deadline, Instant, Reason};
 
 /// The work that is left for later calls, and the progress of a shutdown.
 #[derive(Debug, Default)]

@@ -2,13 +2,13 @@
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
-use super::{
+use campana_base::id::GroupId;
+use campana_dispatch::{
     context::Context,
     notifier::Notifier,
     sender::{has_number, has_origin, sender_of},
 };
-use crate::{
-    id::GroupId,
+use campana_model::{
     nflog::{
         Key,
         hashes::{has, sorted},

@@ -2,14 +2,14 @@
 
 use alloc::sync::Arc;
 
-use crate::{
+use campana_base::time::Now;
+use campana_config::Config;
+use campana_model::{
     alert::Alert,
-    config::Config,
     on_call::{Acknowledgement, HeartbeatStatus, Overrides},
     silence::Silence,
-    time::Now,
-    view::View,
 };
+use campana_snapshot::View;
 
 /// An immutable copy of an engine's state. It shares its parts with the engine until they change.
 #[derive(Clone, Debug)]

@@ -19,30 +19,30 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{
-    Output, Work,
-    effects::Effects,
-    notification_log::{self, NotificationLog},
-    resume::Checkpoint,
-    state::group_timer::{self, GroupTimer},
-};
-use crate::{
-    alert::{Change, Store, firing::Update},
-    cli::Settings,
-    delivery::{IntentWrite, StepWork, TokenFileError},
+use campana_base::{
     event::Event,
-    group::Group,
     id::{AlertId, AppendId, CallId, Counter, DeliveryId, SaveId, WorkId},
-    nflog,
-    persist::{
-        AckCondition, Append, CHECKPOINT_FILE, Journal, Record, Round, Saved, Schedule, Space,
-        Urgency,
-    },
-    request::{RequestError, RequestResult, Response},
-    route::Tree,
-    silence::{self, Silences},
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
+use campana_config::settings::Settings;
+use campana_dispatch::{
+    delivery::{IntentWrite, StepWork, TokenFileError},
+    notification_log::{self, NotificationLog},
+    state::group_timer::{self, GroupTimer},
+};
+use campana_model::{
+    alert::{Change, Store, firing::Update},
+    group::Group,
+    nflog,
+    route::Tree,
+    silence::{self, Silences},
+};
+use campana_snapshot::request::{RequestError, RequestResult, Response};
+use campana_storage::persist::{
+    AckCondition, Append, CHECKPOINT_FILE, Journal, Record, Round, Saved, Schedule, Space, Urgency,
+};
+
+use super::{Output, Work, effects::Effects, checkpoint::Checkpoint};
 
 /// How long a post of alerts waits for the disk before it gets status 503. Senders post one batch
 /// after the other, so a longer wait would hold back their next alerts. With the time to handle the

@@ -17,17 +17,17 @@ mod reload;
 mod tasks;
 mod tracing;
 
-use super::*;
-use crate::{
-    alert::AlertBatch,
-    client::{Exchange, HttpResponse, SendError, SendErrorKind},
-    label::{Labels, Matcher, Matchers, Op},
-    persist::{self, Saved},
+use campana_base::{
     rng::Seed,
-    silence::Draft,
-    simulation::run::{Run, World, successful_result},
     time::{Instant, Stamp},
 };
+use campana_client::{Exchange, HttpResponse, SendError, SendErrorKind};
+use campana_labels::{Labels, Matcher, Matchers, Op};
+use campana_model::{alert::AlertBatch, silence::Draft};
+use campana_storage::persist::{self, Saved};
+
+use super::*;
+use crate::simulation::run::{Run, World, successful_result};
 
 const CONFIG: &str = "
 route:
@@ -68,7 +68,7 @@ struct Seen {
     config: String,
     status: u16,
     stopped: bool,
-    calls: Vec<crate::client::grpc::Call>,
+    calls: Vec<campana_client::grpc::Call>,
     is_traced: bool,
     /// The bytes of all `Output::Record`s.
     recorded: Vec<u8>,

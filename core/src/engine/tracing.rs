@@ -19,29 +19,28 @@ use alloc::{
 };
 use core::time::Duration;
 
+use campana_base::{
+    event::Event,
+    hash::hex,
+    id::{DeliveryId, FlushId, Requester, SendId},
+    protobuf::{Reader, Value},
+    rng::Rng,
+    time::{Deadline, Instant, Now, Reason, Timestamp},
+};
+use campana_client::{
+    Environment, Exchange, HttpResponse, Secret, SendError, SendErrorKind,
+    grpc::{Call, TEMPORARY_STATUSES},
+    request::requested_wait,
+};
+use campana_config::{Config, raw::tracing::Tracing};
+use campana_dispatch::delivery::{Deliveries, Finished, Ids, Plan};
+use campana_integrations::Notification;
+
 use self::{
     span::{Attribute, Kind, Parent, Span, encode, host},
     target::{Protocol, Target, target},
 };
-use super::{Output, effects::Effects, observation::Observation};
-use crate::{
-    client::{
-        Environment, Exchange, HttpResponse, Secret, SendError, SendErrorKind,
-        grpc::{Call, TEMPORARY_STATUSES},
-        request::requested_wait,
-    },
-    config::{Config, raw::tracing::Tracing},
-    delivery::{Deliveries, Finished, Ids, Plan},
-    event::Event,
-    hash::hex,
-    id::{DeliveryId, FlushId, Requester, SendId},
-    notify::Notification,
-    rng::Rng,
-    time::{Deadline, Instant, Now, Reason, Timestamp},
-    wire::protobuf::{Reader, Value},
-};
-
-pub use self::span::Served;
+use super::{Output, Served, effects::Effects, observation::Observation};
 
 /// Maximum spans queued for export; beyond that, the oldest are dropped. As in Alertmanager's
 /// tracing library.

@@ -8,20 +8,21 @@ use alloc::{
 };
 use core::time::Duration;
 
+use campana_base::time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis};
+use campana_config::Config;
+use campana_labels::Labels;
+use campana_model::on_call::{Period, heartbeat::ALERT_NAME};
+use campana_storage::history::{
+    EventKind, GapCause, NotificationRecord, RecordedHistory, ReplayInput,
+};
+
 use super::{
     inhibitors::Inhibitors,
     past::Slot,
     tally::{ByBytes, Episode, Tally},
 };
-use crate::{
-    config::Config,
-    history::{EventKind, GapCause, NotificationRecord, RecordedHistory, ReplayInput},
-    label::Labels,
-    on_call::{Period, heartbeat::ALERT_NAME},
-    time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
-};
 
-pub use crate::view::compared::{Changed, Comparison, Counts, Difference};
+pub use campana_snapshot::compared::{Changed, Comparison, Counts, Difference};
 
 /// Tolerance for times when two runs are compared, which allows for request latency.
 #[doc(hidden)]

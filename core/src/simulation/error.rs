@@ -2,7 +2,7 @@
 
 use alloc::string::{String, ToString as _};
 
-use crate::config::{ConfigError, ShareError};
+use campana_config::{ConfigError, ShareError};
 
 /// The reason why history cannot be replayed or shared.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

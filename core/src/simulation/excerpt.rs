@@ -15,25 +15,28 @@ use alloc::{
 };
 use core::time::Duration;
 
+use campana_base::{
+    hash::xxh64,
+    time::{Stamp, Timestamp},
+};
+use campana_config::shareable;
+use campana_dispatch::state::group_timer;
+use campana_labels::Labels;
+use campana_model::{
+    alert::Alert,
+    silence::{Silence, State},
+};
+use campana_snapshot::View;
+use campana_storage::history::{
+    Change, Event, EventKind, GapCause, Lifecycle, NotificationFields, NotificationRecord, Record,
+    RecordedHistory, Resolution, TICK, Text, Writer,
+    detail::{self, Detail, Outcome},
+    file_name, header,
+    script::{Purpose, Script},
+};
+
 use self::{aliases::Aliases, urls::clean_urls};
 use super::{ReplayError, past::Replay};
-use crate::{
-    alert::Alert,
-    config::shareable,
-    engine::group_state,
-    hash::xxh64,
-    history::{
-        Change, Event, EventKind, GapCause, Lifecycle, NotificationFields, NotificationRecord,
-        Record, RecordedHistory, Resolution, TICK, Text, Writer,
-        detail::{self, Detail, Outcome},
-        file_name, header,
-        script::{Purpose, Script},
-    },
-    label::Labels,
-    silence::{Silence, State},
-    time::{Stamp, Timestamp},
-    view::View,
-};
 
 /// Returns history files with the events from `since` on.
 ///
@@ -313,7 +316,7 @@ fn write_state(writer: &mut Writer, aliases: &Aliases, now: Timestamp, view: &Vi
         }
     }
     for (_, group) in view.groups.iter() {
-        let timer = group_state(view.at, group, &view.config.tree);
+        let timer = group_timer::state(view.at, group, &view.config.tree);
         writer.group(now, aliases.mark(timer.mark), &timer.state);
     }
     writer.whole(now);

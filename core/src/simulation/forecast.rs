@@ -4,30 +4,32 @@
 use alloc::{boxed::Box, collections::BTreeSet, string::ToString as _, sync::Arc, vec::Vec};
 use core::time::Duration;
 
+use campana_base::{
+    cow_slab::Slab,
+    event::Event,
+    id::{AlertId, CallId, GroupId},
+    time::{Now, Stamp, Timestamp},
+};
+use campana_config::settings::Settings;
+use campana_model::{
+    alert::{Alert, AlertBatch},
+    decision_log::IntegrationId,
+    digest_key::is_digest,
+    group::Group,
+    silence::{self, Draft},
+};
+use campana_snapshot::{
+    Scratch, View,
+    forecast::{FORECAST_HORIZON, FORECAST_ITEMS_MAX, Forecast, ForecastSubject, STEP_REASON},
+    request::Request,
+};
+
 use super::{
     ForecastNotification, RecordingReceivers,
     run::{Run, World},
     simulation_settings, with_logging_integrations,
 };
-use crate::{
-    alert::{Alert, AlertBatch},
-    api::ForecastSubject,
-    cli::Settings,
-    cow::Slab,
-    decision_log::IntegrationId,
-    digest_key::is_digest,
-    engine::{Engine, Input, Output},
-    event::Event,
-    group::Group,
-    id::{AlertId, CallId, GroupId},
-    request::Request,
-    silence::{self, Draft},
-    time::{Now, Stamp, Timestamp},
-    view::{
-        Scratch, View,
-        forecast::{FORECAST_HORIZON, FORECAST_ITEMS_MAX, Forecast, STEP_REASON},
-    },
-};
+use crate::engine::{Engine, Input, Output};
 
 /// The maximum number of timer events that a forecast simulates per group. The forecast then ends
 /// early, and says until when it is valid.

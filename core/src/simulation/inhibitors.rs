@@ -2,8 +2,10 @@
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
+use campana_labels::Labels;
+use campana_model::inhibit::Rule;
+
 use super::tally::{ByBytes, Tally};
-use crate::{inhibit::Rule, label::Labels};
 
 /// The start, the end and the labels of a source alert. Times are in microseconds.
 type Firing<'a> = (i64, i64, &'a Labels);

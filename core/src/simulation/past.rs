@@ -13,25 +13,31 @@ use alloc::{
 use core::time::Duration;
 
 pub(super) use self::world::Slot;
-use self::world::{Findings, ReplayWorld};
-use super::{ReplayError, run::Run, simulation_settings};
-use crate::{
-    alert::Alert,
-    cli::Settings,
-    config::{Config, ConfigError, Warnings, recorded::without_event_recorder},
-    engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD, load_config_with},
+#[doc(inline)]
+pub use campana_config::load_routing;
+
+use campana_base::{
     event::Level,
+    rng::Seed,
+    time::{Instant, Now, Stamp, Timestamp},
+};
+use campana_config::{
+    Config, Warnings, load_without_files, recorded::without_event_recorder, settings::Settings,
+};
+use campana_model::alert::Alert;
+use campana_snapshot::View;
+use campana_storage::{
     history::{
         KEEPS_MUTED_RESOLUTIONS, RecordedHistory, Step, TICK,
         detail::State,
         script::{Action, Purpose, Restart, Script},
     },
     persist::Saved,
-    rng::Seed,
-    template,
-    time::{Instant, Now, Stamp, Timestamp},
-    view::View,
 };
+
+use self::world::{Findings, ReplayWorld};
+use super::{ReplayError, run::Run, simulation_settings};
+use crate::engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD};
 
 /// Replay steps per batch: a few tenths of a second, so that notifications that wait for the same
 /// CPU core can run in between.
@@ -40,27 +46,6 @@ pub const REPLAY_STOPS: usize = 4096;
 
 /// The monotonic time at which a replay starts: late enough for all earlier times in its state.
 const FIRST: Instant = Instant::from_nanos(1 << 58);
-
-/// Reads a configuration for its routing only: the files that it names are on another host. It
-/// may come from a client, so it gets no environment variables.
-///
-/// # Errors
-/// The configuration is invalid.
-pub fn load_routing(text: &[u8], settings: &Settings) -> Result<Config, ConfigError> {
-    load_without_files(text, settings, Warnings::Find)
-}
-
-fn load_without_files(
-    text: &[u8],
-    settings: &Settings,
-    warnings: Warnings,
-) -> Result<Config, ConfigError> {
-    let mut config = load_config_with(text, &settings.clone().without_variables(), warnings)?;
-    if config.templates.is_none() {
-        config.templates = Some(template::Set::with_defaults().in_zone(&settings.local_zone));
-    }
-    Ok(config)
-}
 
 /// Reads a recorded configuration under the recorded flags.
 ///
@@ -421,14 +406,15 @@ pub fn repeat(
 
 #[cfg(test)]
 mod tests {
+    use campana_base::id::CallId;
+    use campana_client::HttpResponse;
+    use campana_labels::Labels;
+    use campana_model::alert::AlertBatch;
+    use campana_snapshot::request::Request;
+
     use super::*;
     use crate::{
-        alert::AlertBatch,
-        client::HttpResponse,
         engine::Output,
-        id::CallId,
-        label::Labels,
-        request::Request,
         simulation::{compare::verify, run::World},
     };
 
@@ -543,5 +529,15 @@ receivers: [{{name: a, webhook_configs: [{{url: 'http://h/'}}, {{url: 'http://h/
         assert!(verdict.told > 1000, "{verdict:?}");
         let first: Vec<&String> = verdict.differences.iter().take(8).collect();
         assert!(first.is_empty(), "{first:#?}");
+    }
+
+    /// A server refuses such a file today, but an earlier release has recorded it.
+    #[test]
+    fn a_recorded_extensions_file_may_be_empty() {
+        let main = "route: {receiver: team}\nreceivers: [{name: team}]\n";
+        for text in ["", "\n", "# later\n", "---\n", "~", "escalations:\nreceivers:\n"] {
+            let recorded = format!("{main}\n--- # campana extensions file: more.yml\n{text}");
+            read_recorded_config(&recorded, "").expect(text);
+        }
     }
 }

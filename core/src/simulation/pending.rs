@@ -3,14 +3,10 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::{
-    alert::Entry,
-    config::Config,
-    group::Group,
-    id::AlertId,
-    time::Timestamp,
-    view::{Scratch, View},
-};
+use campana_base::{id::AlertId, time::Timestamp};
+use campana_config::Config;
+use campana_model::{alert::Entry, group::Group};
+use campana_snapshot::{Scratch, View};
 
 /// Covers a retry behind a circuit breaker, the warm-up, and the peer waits of nine members.
 const MARGIN: Duration = Duration::from_secs(180);

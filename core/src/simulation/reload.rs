@@ -8,19 +8,16 @@ use alloc::{
     vec::Vec,
 };
 
+use campana_base::{id::GroupId, json::Json, time::rfc3339::utc_millis};
+use campana_config::Config;
+use campana_model::group::{Change, Next};
+use campana_snapshot::View;
+
 use super::{
     ForecastNotification, RecordingReceivers, run::Run, simulation_settings,
     with_logging_integrations,
 };
-use crate::{
-    config::Config,
-    engine::{Engine, ReloadDryRun},
-    group::{Change, Next},
-    id::GroupId,
-    time::rfc3339::utc_millis,
-    view::View,
-    wire::json::Json,
-};
+use crate::engine::{Engine, ReloadDryRun};
 
 /// Maximum entries in each list of groups or notifications in the response to a reload dry run.
 #[doc(hidden)]

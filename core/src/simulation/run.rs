@@ -3,16 +3,19 @@
 use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
 use core::time::Duration;
 
+use campana_base::{
+    rng::Seed,
+    time::{Instant, Now, Timestamp},
+};
+use campana_client::HttpResponse;
+use campana_config::Config;
+use campana_storage::persist::Saved;
+
 use super::{
     ForecastNotification, RecordingReceivers, simulation_settings, with_logging_integrations,
 };
-use crate::{
-    client::HttpResponse,
-    config::Config,
-    engine::{Capability, Engine, Execute, Input, Output, Settings, Start, Work, WorkResult},
-    persist::Saved,
-    rng::Seed,
-    time::{Instant, Now, Timestamp},
+use crate::engine::{
+    Capability, Engine, Execute, Input, Output, Settings, Start, Work, WorkResult,
 };
 
 /// The environment of a simulated node: its disk, its receivers and its API clients.
@@ -230,11 +233,13 @@ pub fn simulate(question: Simulation) -> Vec<ForecastNotification> {
 mod tests {
     use alloc::vec;
 
+    use campana_base::{id::CallId, time::Stamp};
+    use campana_labels::Labels;
+    use campana_model::alert::AlertBatch;
+    use campana_snapshot::request::Request;
+
     use super::*;
-    use crate::{
-        alert::AlertBatch, engine::load_config, id::CallId, label::Labels, request::Request,
-        time::Stamp,
-    };
+    use crate::engine::load_config;
 
     #[test]
     fn notifications_have_their_receiver_time_and_reason() {

@@ -2,16 +2,14 @@
 
 use alloc::{collections::BTreeMap, string::ToString as _, vec::Vec};
 
+use campana_base::time::{Timestamp, zone::LocalZone};
+use campana_config::Config;
+use campana_labels::Labels;
+use campana_model::{decision_log::IntegrationId, nflog::Reason};
+use campana_snapshot::{compared::Counts, noise::Clock};
+use campana_storage::history::{EventKind, NotificationRecord, RecordedHistory, ReplayInput};
+
 use super::past::Slot;
-use crate::{
-    config::Config,
-    decision_log::IntegrationId,
-    history::{EventKind, NotificationRecord, RecordedHistory, ReplayInput},
-    label::Labels,
-    nflog::Reason,
-    time::{Timestamp, zone::LocalZone},
-    view::{compared::Counts, noise::Clock},
-};
 
 /// When each integration first received each alert, and how many notifications it got.
 #[derive(Debug)]

@@ -2,14 +2,14 @@
 
 use alloc::{boxed::Box, string::String};
 
-pub use crate::notify::dry_run::Unsendable;
-use crate::{
-    client::{SessionInput, outcome::fail},
-    config::Config,
-    delivery::{StepDone, StepWork},
-    engine::WorkResult,
-    notify::{Job, Step, dry_run},
-};
+pub use campana_integrations::dry_run::Unsendable;
+
+use campana_client::{SessionInput, outcome::fail};
+use campana_config::Config;
+use campana_dispatch::delivery::{StepDone, StepWork};
+use campana_integrations::{Job, Step, dry_run};
+
+use crate::engine::WorkResult;
 
 /// Returns why the integration of `real` could not render or address the notification that `work`
 /// begins. `real` is the configuration before its integrations were

@@ -11,6 +11,15 @@ use core::time::Duration;
 
 use self::budget::Budget;
 pub use self::recorded::Period;
+
+use campana_base::id::RouteId;
+use campana_config::{Config, EMBEDDED, SERVER_EXTENSIONS};
+use campana_snapshot::compared::TRIAL_NOTE;
+use campana_storage::history::{
+    RecordedHistory,
+    script::{Purpose, Script},
+};
+
 use super::{
     ReplayError,
     compare::{Comparison, compare_tallies, note_peers},
@@ -18,16 +27,7 @@ use super::{
     pending,
     tally::Tally,
 };
-use crate::{
-    config::{Config, EMBEDDED, SERVER_EXTENSIONS},
-    engine::{Part, PartResult, WhatIf},
-    history::{
-        RecordedHistory,
-        script::{Purpose, Script},
-    },
-    id::RouteId,
-    view::compared::TRIAL_NOTE,
-};
+use crate::engine::{Part, PartResult, WhatIf};
 
 /// The maximum number of untested routes or other parts that a note names.
 const ROUTES_LISTED_MAX: usize = 10;

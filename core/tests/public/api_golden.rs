@@ -14,23 +14,29 @@ use std::{
     time::Duration,
 };
 
+use campana_base::cow_slab::Snapshot;
+use campana_config::{
+    LoadOptions, Origin, load,
+    settings::{ExternalUrl, Settings},
+};
 use campana_core::{
-    alert::{AlertTimes, Mark, RouteLists, Store},
-    api::{Admit, Head, Next, QueryContext, Response, Site},
-    cli::{ExternalUrl, Settings},
-    config::{LoadOptions, Origin, load},
-    cow::Snapshot,
     engine::Request,
-    group::{Groups, Placed},
     id::GroupId,
-    inhibit::Inhibitor,
     label::{Matcher, Matchers, Mode, Op},
-    metrics::{Metrics, Process, Traffic},
-    silence::{Id, Limits, Silence, Silences},
     simulation::forecast,
     time::{Instant, Now, Timestamp},
-    view::{AlertFilter, Scratch, View},
 };
+use campana_model::{
+    alert::{AlertTimes, Mark, RouteLists, Store},
+    group::{Groups, Placed},
+    inhibit::Inhibitor,
+    silence::{Id, Limits, Silence, Silences},
+};
+use campana_snapshot::{
+    AlertFilter, Scratch, View,
+    metrics::{Metrics, Process, Traffic},
+};
+use campana_web::api::{Admit, Head, Next, QueryContext, Response, Site};
 use uuid::Uuid;
 
 /// 2026-01-02T03:04:05.678Z

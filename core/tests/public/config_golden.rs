@@ -8,11 +8,9 @@
 
 use std::{env, fmt::Write as _, fs, path::Path, time::Duration};
 
-use campana_core::{
-    config::{Config, ConfigError, LoadOptions, Origin, lint_warnings, load},
-    label::Mode,
-    yaml::{self, Node, Value},
-};
+use campana_config::{Config, ConfigError, LoadOptions, Origin, lint_warnings, load};
+use campana_core::label::Mode;
+use campana_yaml::{Node, Value};
 use proptest::prelude::*;
 
 fn read(text: &[u8], file: &str, mode: Mode) -> Result<Config, ConfigError> {
@@ -200,7 +198,7 @@ proptest! {
         if let Ok(config) = read(text.as_bytes(), "f.yml", Mode::Fallback) {
             let nameless = config.receivers.iter().any(|receiver| receiver.name.is_empty());
             // As in Alertmanager, an empty string is not printed, so the default applies again.
-            let is_empty = yaml::load(&text).unwrap().as_ref().is_some_and(has_empty_string);
+            let is_empty = campana_yaml::load(&text).unwrap().as_ref().is_some_and(has_empty_string);
             match read(config.original.as_bytes(), "f.yml", Mode::Fallback) {
                 Ok(_) if is_empty => {}
                 Ok(again) => prop_assert_eq!(again.original, config.original),
@@ -225,7 +223,7 @@ proptest! {
         "[a-z ]{60,200}",
         "[\\x00-\\x7f\u{2027}\u{feff}]{0,8}",
     ]) {
-        use campana_core::yaml::{Out, load};
+        use campana_yaml::{Out, load};
         let value: &str = &value;
         prop_assume!(!value.contains(['\u{85}', '\u{2028}', '\u{2029}']));
         let out = Out::Map(vec![

@@ -5,18 +5,17 @@
 
 use std::{sync::Arc, time::Duration};
 
+use campana_client::{HttpResponse, Outcome, SessionInput};
+use campana_config::{Config, LoadOptions, Origin, load};
 use campana_core::{
-    alert::Alert,
-    client::{HttpResponse, Outcome, SessionInput},
-    config::{Config, LoadOptions, Origin, load},
     label::{Labels, Mode},
-    nflog::Reason,
-    notify::{
-        Attempt, Integration, Job, News, NewsKind, Notification, NotificationAlert, Step,
-        integration::LISTS,
-    },
     time::{Stamp, Timestamp},
 };
+use campana_integrations::{
+    Attempt, Integration, Job, News, NewsKind, Notification, NotificationAlert, Step,
+    integration::LISTS,
+};
+use campana_model::{alert::Alert, nflog::Reason};
 
 /// For each kind: its list, the minimal settings with `s3cret` in every secret, and one more
 /// templated field to break, typically one whose default is not a template.

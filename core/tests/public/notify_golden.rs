@@ -29,18 +29,20 @@ use std::{
     time::Duration,
 };
 
+use campana_client::{
+    Environment, Exchange, HttpResponse, Outcome, Secret, SendError, SendErrorKind, SessionInput,
+};
+use campana_config::{LoadOptions, Origin, load};
 use campana_core::{
-    alert::Alert,
-    client::{
-        Environment, Exchange, HttpResponse, Outcome, Secret, SendError, SendErrorKind,
-        SessionInput,
-    },
-    config::{LoadOptions, Origin, load},
     label::{Labels, Mode},
-    nflog::{self, Reason},
-    notify::{Attempt, Integration, Job, News, Notification, NotificationAlert, Step},
-    template,
     time::{Stamp, Timestamp, rfc3339::parse_api},
+};
+use campana_integrations::{
+    Attempt, Integration, Job, News, Notification, NotificationAlert, Step,
+};
+use campana_model::{
+    alert::Alert,
+    nflog::{self, Reason},
 };
 use serde_json::Value;
 
@@ -142,7 +144,7 @@ impl Case {
         case
     }
 
-    fn job(&self, integration: &Arc<Integration>, templates: &template::Set) -> Job {
+    fn job(&self, integration: &Arc<Integration>, templates: &campana_template::Set) -> Job {
         let reasons =
             [Reason::FirstNotification, Reason::AllAlertsResolved, Reason::RepeatIntervalElapsed];
         let reason = reasons.into_iter().find(|reason| reason.as_str() == self.reason);

@@ -4,15 +4,14 @@
 
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
+use campana_client::{Exchange, SessionInput};
+use campana_config::{Config, LoadOptions, Origin, load};
 use campana_core::{
-    alert::Alert,
-    client::{Exchange, SessionInput},
-    config::{Config, LoadOptions, Origin, load},
     label::{Labels, Mode},
-    nflog::Reason,
-    notify::{Attempt, Job, Notification, NotificationAlert, Step},
     time::{Stamp, Timestamp},
 };
+use campana_integrations::{Attempt, Job, Notification, NotificationAlert, Step};
+use campana_model::{alert::Alert, nflog::Reason};
 use serde_json::Value;
 
 /// Returns the fenced code blocks of a language, in order.

@@ -6,7 +6,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use campana_core::client::connection_plan::PoolKey;
+use campana_client::connection_plan::PoolKey;
 
 use super::failure::http2_cause;
 

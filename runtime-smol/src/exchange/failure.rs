@@ -2,7 +2,7 @@
 
 use std::{error::Error, iter};
 
-use campana_core::client::SendError;
+use campana_client::SendError;
 use campana_host::send_error::connection;
 use hyper::client::conn::TrySendError;
 

@@ -10,7 +10,7 @@ use std::{
 };
 
 use async_io::Timer;
-use campana_core::client::response::BodyCollector;
+use campana_client::response::BodyCollector;
 use http_body_util::Full;
 use hyper::{
     Request, Response,

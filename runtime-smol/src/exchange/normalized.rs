@@ -9,7 +9,7 @@ use std::{
 };
 
 use async_io::Timer;
-use campana_core::client::{
+use campana_client::{
     http1::{Ending, Normalizer},
     response::ResponseEnd,
 };

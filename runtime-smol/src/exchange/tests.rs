@@ -6,11 +6,8 @@ use std::{
 };
 
 use async_io::Async;
-use campana_core::{
-    client::response::RESPONSE_BYTES_MAX,
-    client::{HttpConfig, Secret, egress::Egress},
-    event::{Format, Level},
-};
+use campana_base::event::{Format, Level};
+use campana_client::{HttpConfig, Secret, egress::Egress, response::RESPONSE_BYTES_MAX};
 use campana_host::log::Log;
 use http_body_util::BodyExt as _;
 
@@ -246,10 +243,10 @@ fn http_2_is_used_if_offered_and_enabled() {
     let url = tls_server(executor);
     let client: &'static Client = Box::leak(Box::new(Client::new(executor, dialer())));
     let ask = |enable_http2: bool| {
-        let ca = campana_core::client::http::TextSource::Inline(
+        let ca = campana_client::http::TextSource::Inline(
             include_str!("../../../tests/testdata/tls/ca.pem").into(),
         );
-        let tls = campana_core::client::http::TlsConfig { ca: Some(ca), ..Default::default() };
+        let tls = campana_client::http::TlsConfig { ca: Some(ca), ..Default::default() };
         let http = HttpConfig { tls: Some(tls), enable_http2, ..HttpConfig::default() };
         let exchange = Exchange { http: Arc::new(http), ..exchange(&url) };
         let at = Instant::now().checked_add(Duration::from_secs(30));

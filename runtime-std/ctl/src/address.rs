@@ -1,9 +1,7 @@
 //! The server's URL, and percent-encoding.
 
-use campana_core::{
-    client::url::decode,
-    wire::url::{COMPONENT, escape, split_authority, split_port, split_userinfo},
-};
+use campana_base::url::{COMPONENT, escape, split_authority, split_port, split_userinfo};
+use campana_client::url::decode;
 
 use crate::session::Failure;
 

@@ -2,9 +2,9 @@
 
 use campana_core::{
     label::{Matcher, Op, parse, quote::quote, split_labels},
-    on_call::parse_printed_time,
     time::{Stamp, Timestamp, duration, rfc3339::parse_rfc3339},
 };
+use campana_model::on_call::parse_printed_time;
 
 use crate::{
     model::{ApiTime, Pairs},

@@ -2,11 +2,8 @@
 
 use std::io::{self, IsTerminal as _, Read as _};
 
-use campana_core::{
-    cli::Settings,
-    config::{Config, Rollback},
-    engine::load_config,
-};
+use campana_config::{Config, Rollback, settings::Settings};
+use campana_core::engine::load_config;
 use campana_host::{
     files,
     validate::{self, Refusal, Subject},

@@ -7,17 +7,15 @@ use std::{
 };
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use campana_client::{
+    Environment, HttpConfig, Secret, SecretSource,
+    connection_plan::ConnectionPlan,
+    http::{Auth, ProxyConfig, TextSource},
+    proxy::Proxies,
+};
+use campana_config::{Origin, settings::ENVIRONMENT};
 use campana_core::{
-    cli::ENVIRONMENT,
-    client::{
-        Environment, HttpConfig, Secret, SecretSource,
-        connection_plan::ConnectionPlan,
-        http::{Auth, ProxyConfig, TextSource},
-        proxy::Proxies,
-    },
-    config::{self, Origin},
     label::quote::quote,
-    template::escape_query,
     time::{Timestamp, http_date},
 };
 use campana_host::{
@@ -25,9 +23,12 @@ use campana_host::{
     dial::IDLE_SEND_AGE,
     files, trust,
 };
+use campana_template::escape_query;
 use serde::Deserialize;
-use ureq::http::HeaderMap;
-use ureq::{Agent, http::Request};
+use ureq::{
+    Agent,
+    http::{HeaderMap, Request},
+};
 
 use crate::{
     address::Address,
@@ -313,7 +314,7 @@ fn read_http_config(path: &str) -> Result<HttpConfig, Failure> {
     source::check(path)?;
     let text = source::read(path)?;
     let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
-    config::http_client(&text, &Origin { file: path, directory })
+    campana_config::http_client(&text, &Origin { file: path, directory })
         .map_err(|e| format!("failed to load HTTP config file: {e}"))
 }
 

@@ -1,6 +1,6 @@
 //! Completion candidates for shells.
 
-use campana_core::cli::{
+use campana_config::cli::{
     Command, Flag, Kind,
     shell::{self, possible_values},
 };

@@ -1,10 +1,7 @@
 //! Loads a configuration from a file or from the server.
 
-use campana_core::{
-    cli::Settings,
-    config::{self, Config},
-    engine::load_config,
-};
+use campana_config::{Config, settings::Settings};
+use campana_core::engine::load_config;
 use campana_host::process;
 
 use crate::{
@@ -61,7 +58,7 @@ pub(crate) fn load_with(session: &Session, settings: Settings) -> Result<Config,
 pub(crate) fn with_extensions(session: &Session, main: Vec<u8>) -> Result<Vec<u8>, Failure> {
     let Some(path) = session.optional(EXTENSIONS_FILE) else { return Ok(main) };
     check(path)?;
-    Ok(config::join_extensions(&main, path, &read(path)?))
+    Ok(campana_config::join_extensions(&main, path, &read(path)?))
 }
 
 /// Returns the settings of a server that has the command's features and its values of `flags`.

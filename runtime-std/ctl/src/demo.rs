@@ -6,10 +6,8 @@ mod samples;
 
 use std::{thread, time::Duration};
 
-use campana_core::{
-    config::DEMO_LABEL,
-    time::{Stamp, Timestamp},
-};
+use campana_config::DEMO_LABEL;
+use campana_core::time::{Stamp, Timestamp};
 
 use crate::{
     ack::{self, NewAcknowledgement},

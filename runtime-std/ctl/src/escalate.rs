@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use campana_core::wire::text::export::for_terminal;
+use campana_base::text::export::for_terminal;
 use serde::{Deserialize, Serialize};
 
 use crate::{

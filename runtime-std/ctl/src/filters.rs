@@ -5,10 +5,8 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use campana_core::{
-    label::{Regex, parse},
-    wire::text::export::for_terminal,
-};
+use campana_base::text::export::for_terminal;
+use campana_core::label::{Regex, parse};
 
 use crate::{configuration, session::Session};
 

@@ -2,11 +2,9 @@
 
 use std::{collections::BTreeMap, net::IpAddr};
 
-use campana_core::{
-    label::{Labels, quote::quote},
-    template::subjects_of,
-    wire::text::export::for_terminal,
-};
+use campana_base::text::export::for_terminal;
+use campana_core::label::{Labels, quote::quote};
+use campana_template::subjects_of;
 
 use crate::{
     model::{

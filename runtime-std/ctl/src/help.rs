@@ -1,6 +1,6 @@
 //! Help output, generated from the command table.
 
-use campana_core::cli::{Command, Flag, Kind, Scanned};
+use campana_config::cli::{Command, Flag, Kind, Scanned};
 
 use crate::table::PROGRAM;
 

@@ -6,23 +6,28 @@ mod timeline;
 
 use std::{collections::BTreeSet, fs, io::Write as _, path::Path, time::Duration};
 
+use campana_base::{
+    json::{Escape, Json},
+    text::export::for_terminal,
+};
 use campana_core::{
+    label::Regex,
+    simulation::{
+        compare::{REPLAY_TOLERANCE, verify},
+        excerpt::excerpt,
+        past::repeat,
+    },
+    time::{Stamp, Timestamp, duration},
+};
+use campana_host::history;
+use campana_model::on_call::parse_printed_time;
+use campana_storage::{
     history::{
         Gap, HEADER, HistoryFilter, Mute, MuteSource, RecordedHistory, audit::AuditRecord, bundle,
         files_until, on_call::AnyEvent,
     },
-    label::Regex,
-    on_call::parse_printed_time,
     persist::LazyFile,
-    simulation::compare::REPLAY_TOLERANCE,
-    simulation::{compare::verify, excerpt::excerpt, past::repeat},
-    time::{Stamp, Timestamp, duration},
-    wire::{
-        json::{Escape, Json},
-        text::export::for_terminal,
-    },
 };
-use campana_host::history;
 
 use crate::{
     args,

@@ -14,7 +14,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{api::SILENCES_BODY_MAX, cli::parse_integer, wire::text};
+use campana_base::text;
+use campana_config::settings::parse_integer;
+use campana_web::api::SILENCES_BODY_MAX;
 use serde::de::{Deserializer as _, Error, SeqAccess, Visitor};
 
 use crate::{

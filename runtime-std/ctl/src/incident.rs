@@ -9,23 +9,25 @@ use std::{
     time::Duration,
 };
 
+use campana_base::text::export::for_terminal;
+use campana_config::Config;
 use campana_core::{
-    alert::Alert,
-    config::Config,
-    history::{
-        EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, ReplayInput, Step, replay_input,
-    },
     label::{Labels, Matcher, Op},
+    simulation::past::read_recorded_config,
+    time::{Stamp, Timestamp, duration::format_prometheus, zone::LocalZone},
+};
+use campana_host::files::glob;
+use campana_model::{
+    alert::Alert,
     on_call::{Acknowledgement, ManualEscalation, Override},
     route::GroupBy,
     silence::Silence,
-    simulation::past::read_recorded_config,
-    time::{Stamp, Timestamp, duration::format_prometheus, zone::LocalZone},
-    wire::text::export::for_terminal,
-    yaml::{Out, emit::Key},
 };
-use campana_host::files::glob;
-use campana_sim::scenario::{check::Notification, notation, simulated, time::duration_text};
+use campana_sim_world::scenario::{check::Notification, notation, simulated, time::duration_text};
+use campana_storage::history::{
+    EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, ReplayInput, Step, replay_input,
+};
+use campana_yaml::{Out, emit::Key};
 use serde_json::Value;
 
 use self::files::{File, Files};

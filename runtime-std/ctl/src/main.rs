@@ -42,9 +42,10 @@ mod whoami;
 
 use std::{env, process::ExitCode};
 
-use campana_core::{
-    cli::{Scanned, scan, shell, version},
-    wire::text::invisible,
+use campana_base::text::invisible;
+use campana_config::{
+    cli::{Scanned, scan, shell},
+    settings::version,
 };
 use campana_host::files;
 

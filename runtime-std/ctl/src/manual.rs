@@ -1,6 +1,6 @@
 //! The manual page, generated from the command table.
 
-use campana_core::cli::{
+use campana_config::cli::{
     Command, Flag,
     manual::{escape, head, option},
 };

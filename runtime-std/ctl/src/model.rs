@@ -2,15 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use campana_core::{
-    config::{SERVER_EXTENSIONS, join_extensions},
-    template::Time,
-    time::{
-        Stamp,
-        rfc3339::{parse_api, write_millis},
-    },
-    wire::json::Lenient,
+use campana_base::json::Lenient;
+use campana_config::{SERVER_EXTENSIONS, join_extensions};
+use campana_core::time::{
+    Stamp,
+    rfc3339::{parse_api, write_millis},
 };
+use campana_template::Time;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 /// A timestamp in the API.

@@ -11,15 +11,15 @@ use std::{
     thread,
 };
 
+use campana_client::http::Auth;
+use campana_config::Config;
 use campana_core::{
-    api,
-    client::http::Auth,
-    config::Config,
     label::Labels,
-    on_call::Overrides,
     time::{Timestamp, duration::format_prometheus, rfc3339::parse_api},
 };
 use campana_host::trust;
+use campana_model::on_call::Overrides;
+use campana_web::api;
 use serde::{Deserialize, Serialize};
 
 use crate::{

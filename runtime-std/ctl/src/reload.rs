@@ -1,6 +1,6 @@
 //! The command `reload`.
 
-use campana_core::wire::text::export::for_terminal;
+use campana_base::text::export::for_terminal;
 
 use crate::{
     client::Client,

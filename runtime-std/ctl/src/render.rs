@@ -2,12 +2,10 @@
 
 use std::sync::Arc;
 
-use campana_core::{
-    template::{Alert, Data, Env, Kv, Set, Time, Value},
-    time::Timestamp,
-    wire::text,
-};
+use campana_base::text;
+use campana_core::time::Timestamp;
 use campana_host::files;
+use campana_template::{Alert, Data, Env, Kv, Set, Time, Value};
 
 use crate::{
     session::{Failure, Session, now, print},

@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
+use campana_config::Config;
 use campana_core::{
-    config::Config,
-    history::{EventKind, GapCause, RecordedHistory, Text},
     simulation::past::read_recorded_config,
     time::{Timestamp, rfc3339::utc_millis, zone::LocalZone},
-    view::noise::{Clock, Report, needed_since},
 };
 use campana_host::zone;
+use campana_snapshot::noise::{Clock, Report, needed_since};
+use campana_storage::history::{EventKind, GapCause, RecordedHistory, Text};
 
 use crate::{
     client::{Client, Query},

@@ -1,10 +1,7 @@
 //! The commands `config routes show` and `config routes test`.
 
-use campana_core::{
-    label::Labels,
-    route::{GroupBy, Route, Tree},
-    time::duration::format_prometheus,
-};
+use campana_core::{label::Labels, time::duration::format_prometheus};
+use campana_model::route::{GroupBy, Route, Tree};
 
 use crate::{
     args, configuration,

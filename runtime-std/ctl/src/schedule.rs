@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
-use campana_core::{
-    on_call::{OverrideError, Overrides, parse_shift_time},
-    time::{Stamp, Timestamp, rfc3339::utc_millis, zone::LocalZone},
-};
+use campana_core::time::{Stamp, Timestamp, rfc3339::utc_millis, zone::LocalZone};
+use campana_model::on_call::{OverrideError, Overrides, parse_shift_time};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

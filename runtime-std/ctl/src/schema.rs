@@ -9,7 +9,7 @@ mod test_file;
 mod tests;
 mod types;
 
-use campana_core::{config, schema::Section};
+use campana_client::schema::Section;
 
 use self::test_file::TEST_FILE;
 use crate::session::{Failure, Session, print};
@@ -36,5 +36,5 @@ pub(crate) fn schema(session: &Session) -> Result<(), Failure> {
 }
 
 fn sections() -> Vec<Section> {
-    [config::sections(), test_file::sections()].concat()
+    [campana_config::sections(), test_file::sections()].concat()
 }

@@ -1,6 +1,7 @@
 //! The server: its version, `cluster show` and `config show`.
 
-use campana_core::{client::url::decode, metrics::Build};
+use campana_client::url::decode;
+use campana_config::build::Build;
 
 use crate::{
     client::Client,

@@ -9,18 +9,20 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
+use campana_base::text::{export::for_terminal, invisible};
+use campana_config::{
+    cli::{Flag, Kind, Scanned},
+    settings::{FEATURES, parse_integer},
+};
 use campana_core::{
-    cli::{FEATURES, Flag, Kind, Scanned, parse_integer},
     label::{
         Matcher, Mode, lookalike,
         parse::{self, Warning},
     },
     time::{Timestamp, duration, zone::LocalZone},
-    wire::text::export::for_terminal,
-    wire::text::invisible,
-    yaml::{self, Value},
 };
 use campana_host::{files, zone};
+use campana_yaml::Value;
 
 use crate::table::PROGRAM;
 
@@ -336,7 +338,7 @@ pub(crate) fn read_defaults() -> Result<BTreeMap<String, String>, Failure> {
 /// Reads the text of a configuration file: a flat map of scalars.
 fn parse_defaults(text: &str) -> Result<BTreeMap<String, String>, Failure> {
     let mut all = BTreeMap::new();
-    let Some(root) = yaml::load(text).map_err(|problem| problem.to_string())? else {
+    let Some(root) = campana_yaml::load(text).map_err(|problem| problem.to_string())? else {
         return Ok(all);
     };
     let Value::Map(entries) = &root.value else {

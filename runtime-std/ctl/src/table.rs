@@ -1,7 +1,7 @@
 //! The table of commands and flags, which drives argument parsing, help, the manual page and
 //! completions.
 
-use campana_core::cli::{
+use campana_config::cli::{
     Command, Flag,
     Kind::{Choice, Duration, File, Integer, Switch, Text},
     Values,
@@ -1019,7 +1019,7 @@ pub(crate) const PROGRAM: Command = Command {
 
 #[cfg(test)]
 mod tests {
-    use campana_core::cli::{Scanned, scan};
+    use campana_config::cli::{Scanned, scan};
     use proptest::prelude::*;
 
     use super::*;

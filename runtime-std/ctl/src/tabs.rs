@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 
-use campana_core::wire::text::export::for_terminal;
+use campana_base::text::export::for_terminal;
 use tabwriter::TabWriter;
 
 /// The number of spaces after the widest cell of a column.

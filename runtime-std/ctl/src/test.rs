@@ -8,9 +8,9 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use campana_core::config::CONFIG_PROBLEMS_MAX;
+use campana_config::CONFIG_PROBLEMS_MAX;
 use campana_host::files::{glob, read_text};
-use campana_sim::scenario::{
+use campana_sim_world::scenario::{
     coverage::Coverage,
     notation::{self, Context},
     simulated,
@@ -139,7 +139,7 @@ fn load(
     session: &Session,
     file: &str,
     files: &mut Files,
-) -> Result<Vec<campana_sim::scenario::Scenario>, String> {
+) -> Result<Vec<campana_sim_world::scenario::Scenario>, String> {
     let text = read(file, files)?;
     let mut replacement = |flag| {
         session.optional(flag).map(|path| read(path, files).map(|text| (path, text))).transpose()
@@ -164,7 +164,7 @@ fn load(
         notation::read_in(text, context)
     };
     let scenarios = parse(&text).map_err(|mut problems| {
-        campana_core::config::explain_invisible(&text, &mut problems, |it| {
+        campana_config::explain_invisible(&text, &mut problems, |it| {
             parse(it).err().unwrap_or_default()
         });
         problems

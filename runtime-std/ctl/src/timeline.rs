@@ -4,15 +4,20 @@ mod run;
 
 use std::{fmt::Write as _, time::Duration};
 
+use campana_config::real_repeat_interval;
 use campana_core::{
-    config::real_repeat_interval,
     label::Labels,
-    on_call::Escalation,
-    route::{GroupBy, Route},
-    template::Time,
-    time::{Stamp, Timestamp, duration::format_go_duration, duration::format_prometheus},
+    time::{
+        Stamp, Timestamp,
+        duration::{format_go_duration, format_prometheus},
+    },
 };
 use campana_host::trust;
+use campana_model::{
+    on_call::Escalation,
+    route::{GroupBy, Route},
+};
+use campana_template::Time;
 
 use self::run::{Flush, Plan, Simulation};
 use crate::{

@@ -3,17 +3,16 @@
 
 use std::borrow::Cow;
 
+use campana_config::{keep_extensions, settings::Settings};
 use campana_core::{
-    cli::Settings,
-    config::keep_extensions,
     engine::load_config,
-    history::{EventKind, RecordedHistory},
     simulation::{
         compare::Comparison,
         what_if::{Candidate, Job, Period, Report},
     },
 };
 use campana_host::files;
+use campana_storage::history::{EventKind, RecordedHistory};
 
 use crate::{
     configuration::with_extensions,

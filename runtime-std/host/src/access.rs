@@ -12,12 +12,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{
-    access::{Actor, Peer, RefusalLimit, Rules, TokenError},
-    api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site},
-    engine::Input,
-    event::Event,
-};
+use campana_base::event::Event;
+use campana_config::access::{Actor, Peer, RefusalLimit, Rules, TokenError};
+use campana_core::engine::Input;
+use campana_web::api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site};
 
 use crate::{clock::Clock, files, log::Log, web::WebConfig};
 

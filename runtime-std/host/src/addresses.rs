@@ -5,7 +5,7 @@ use std::{
     net::{IpAddr, UdpSocket},
 };
 
-use campana_core::cluster::{OwnAddresses, local_addresses};
+use campana_gossip::{OwnAddresses, local_addresses};
 use nix::{ifaddrs::getifaddrs, net::if_::InterfaceFlags, sys::socket::SockaddrStorage};
 
 /// The prefixes of the bridges of container engines. Most hosts have the same addresses on them.

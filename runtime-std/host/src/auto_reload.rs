@@ -16,7 +16,8 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{cli::Settings, config::TemplateFile, engine::Input};
+use campana_config::{TemplateFile, settings::Settings};
+use campana_core::engine::Input;
 
 use crate::{
     files,
@@ -189,7 +190,7 @@ impl Watcher {
 mod tests {
     use std::{fs, path::PathBuf};
 
-    use campana_core::cli::Parsed;
+    use campana_config::settings::Parsed;
 
     use super::{Outcome::*, *};
 

@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::client::{
+use campana_client::{
     SendError, SendErrorKind,
     connection_plan::{ConnectionPlan, Tunnel, TunnelStep},
     egress::Egress,

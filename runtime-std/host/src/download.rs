@@ -5,7 +5,7 @@ use std::{
     io::{self, BufRead, BufReader, Read},
 };
 
-use campana_core::persist::LazyFile;
+use campana_storage::persist::LazyFile;
 use flate2::{Compression, read::GzEncoder};
 
 use crate::quota::Reservation;

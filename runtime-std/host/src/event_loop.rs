@@ -5,19 +5,19 @@
 
 use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
+use campana_base::event::Event;
+use campana_client::{Exchange, smtp::Session, stream_protocol::StreamProtocol};
+use campana_config::access::Actor;
 use campana_core::{
-    access::Actor,
-    client::{Exchange, smtp::Session, stream_protocol::StreamProtocol},
-    cluster::StreamCommand,
     engine::{
         Engine, Execute, Input, Output, Request, RequestResult, Response, Snapshot, Work,
         WorkResult,
     },
-    event::Event,
     id::{CallId, ResolveId, SendId, StreamId},
-    persist::CHECKPOINT_FILE,
     time::Instant,
 };
+use campana_gossip::StreamCommand;
+use campana_storage::persist::CHECKPOINT_FILE;
 
 use crate::{
     access::AccessControl,

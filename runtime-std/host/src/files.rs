@@ -11,12 +11,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{
-    config::CONFIG_BYTES_MAX,
-    config::{TemplateFile, glob},
-    persist::TOKENS_FILE,
-    wire::text,
-};
+use campana_base::text;
+use campana_config::{CONFIG_BYTES_MAX, TemplateFile, glob};
+use campana_storage::persist::TOKENS_FILE;
 
 use crate::modes;
 

@@ -8,13 +8,11 @@ use std::{
     time::Duration,
 };
 
+use campana_base::event::Event;
+use campana_client::http::TlsVersion;
+use campana_config::{GossipTls, Origin, gossip_tls, settings::Settings};
 use campana_core::{
-    cli::Settings,
-    client::http::TlsVersion,
-    cluster,
-    config::{GossipTls, Origin, gossip_tls},
     engine::{Input, gossip_start},
-    event::Event,
     id::ResolveId,
 };
 use rustls::{ClientConfig, ServerConfig, pki_types::ServerName};
@@ -79,7 +77,10 @@ impl Tls {
 ///
 /// # Errors
 /// The event to log before the process exits.
-pub fn open(log: &Log, options: &Settings) -> Result<Option<(Sockets, cluster::Settings)>, Event> {
+pub fn open(
+    log: &Log,
+    options: &Settings,
+) -> Result<Option<(Sockets, campana_gossip::Settings)>, Event> {
     let Some(address) = &options.cluster().listen_address else { return Ok(None) };
     let failed = |address: &str, err| Event::ListenFailed { address: address.into(), err };
     let tls = options.cluster().tls_config.as_ref().map(|file| read_tls(log, file)).transpose();

@@ -6,10 +6,10 @@ use std::{
     path::Path,
 };
 
-use campana_core::{
+use campana_core::time::Timestamp;
+use campana_storage::{
     history::{HEADER, file_name, files_until, identify_file, number_of},
     persist::{HistoryFile, LazyFile},
-    time::Timestamp,
 };
 
 use crate::lazy_files;

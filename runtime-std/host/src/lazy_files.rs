@@ -8,7 +8,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use campana_core::persist::LazyFile;
+use campana_storage::persist::LazyFile;
 
 /// Returns the files with these names and sizes. Only the one that was read last is kept open.
 pub(crate) fn open(

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use campana_core::event::Event;
+use campana_base::event::Event;
 use socket2::{Domain, Protocol, Socket, Type};
 
 /// Percentage of the open-file limit that client connections may use. The rest is reserved for

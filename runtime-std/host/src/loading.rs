@@ -1,12 +1,8 @@
 //! Loads the configuration from its files, outside of an engine. These functions block.
 
-use campana_core::{
-    access::TokenError,
-    cli::Settings,
-    config::{self, Config, TemplateFile},
-    engine::load_config,
-    event::Event,
-};
+use campana_base::event::Event;
+use campana_config::{Config, TemplateFile, access::TokenError, settings::Settings};
+use campana_core::engine::load_config;
 
 use crate::{files, trust, validate};
 
@@ -29,12 +25,12 @@ impl Texts {
 
     /// Parses the texts. The configuration still has to be [completed](complete).
     pub(crate) fn parse(&self, settings: &Settings) -> Result<Config, String> {
-        let built_in = || config::built_in(self.extensions.is_some());
+        let built_in = || campana_config::built_in(self.extensions.is_some());
         let mut text = self.main.clone().unwrap_or_else(built_in);
         if let Some((file, more)) =
             settings.extensions_file().as_ref().zip(self.extensions.as_ref())
         {
-            text = config::join_extensions(&text, file, more);
+            text = campana_config::join_extensions(&text, file, more);
         }
         load_config(&text, settings).map_err(|e| e.to_string())
     }

@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use campana_core::event::{Event, Format, Level};
+use campana_base::event::{Event, Format, Level};
 
 use crate::clock;
 

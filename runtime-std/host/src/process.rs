@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, env, fs};
 
-use campana_core::{cli::ENVIRONMENT, client::Secret, metrics::Process};
+use campana_client::Secret;
+use campana_config::settings::ENVIRONMENT;
+use campana_snapshot::metrics::Process;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// Reads the process metrics for a scrape. Unavailable ones are omitted.

@@ -10,12 +10,10 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    api::{Query, Response, Site},
-    engine::Snapshot,
-    metrics::{Process, Traffic},
-    persist::LazyFile,
-};
+use campana_core::engine::Snapshot;
+use campana_snapshot::metrics::{Process, Traffic};
+use campana_storage::persist::LazyFile;
+use campana_web::api::{Query, Response, Site};
 
 use crate::{
     clock,

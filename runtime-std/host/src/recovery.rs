@@ -6,10 +6,8 @@ use std::{
     path::Path,
 };
 
-use campana_core::{
-    cli::Settings,
-    persist::{self, LazyFile, Recovery},
-};
+use campana_config::settings::Settings;
+use campana_storage::persist::{self, LazyFile, Recovery};
 
 use crate::{lazy_files, rollback};
 

@@ -2,10 +2,8 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use campana_core::{
-    api::{Challenges, Head, RefusalLog, Response},
-    metrics::Traffic,
-};
+use campana_snapshot::metrics::Traffic;
+use campana_web::api::{Challenges, Head, RefusalLog, Response};
 
 use crate::{clock::Clock, log::Log};
 

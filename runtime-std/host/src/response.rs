@@ -2,12 +2,9 @@
 
 use std::{io, thread};
 
-use campana_core::{
-    api::{Head, Query, QueryContext, Response, ResponseStream, Site},
-    engine::Snapshot,
-    metrics::{Process, Traffic},
-    simulation::forecast,
-};
+use campana_core::{engine::Snapshot, simulation::forecast};
+use campana_snapshot::metrics::{Process, Traffic};
+use campana_web::api::{Head, Query, QueryContext, Response, ResponseStream, Site};
 
 use crate::{clock, compress, download::Download, process};
 

@@ -8,12 +8,10 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
-use campana_core::{
-    cli::Settings,
-    event::{Event, Part},
-    persist::{self, AlertmanagerFiles, LazyFile, NFLOG, Recovery, SILENCES},
-    time::Timestamp,
-};
+use campana_base::event::{Event, Part};
+use campana_config::settings::Settings;
+use campana_core::time::Timestamp;
+use campana_storage::persist::{self, AlertmanagerFiles, LazyFile, NFLOG, Recovery, SILENCES};
 
 use crate::files;
 

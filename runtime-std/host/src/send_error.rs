@@ -2,7 +2,7 @@
 
 use std::io;
 
-use campana_core::client::{SendError, SendErrorKind};
+use campana_client::{SendError, SendErrorKind};
 
 use crate::trust::NameError;
 

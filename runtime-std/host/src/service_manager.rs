@@ -5,12 +5,15 @@ use std::{
     env,
     ffi::OsStr,
     io,
-    os::{linux::net::SocketAddrExt as _, unix::ffi::OsStrExt as _, unix::net},
+    os::{
+        linux::net::SocketAddrExt as _,
+        unix::{ffi::OsStrExt as _, net},
+    },
     process, thread,
     time::Duration,
 };
 
-use campana_core::event::Event;
+use campana_base::event::Event;
 
 use crate::log::Log;
 

@@ -2,7 +2,7 @@
 
 use std::{env, net::TcpListener};
 
-use campana_core::cli;
+use campana_config::settings;
 use listenfd::ListenFd;
 use rustix::process::getpid;
 use socket2::SockRef;
@@ -12,7 +12,7 @@ use socket2::SockRef;
 pub fn listeners() -> Result<Vec<TcpListener>, String> {
     let pid = env::var("LISTEN_PID").ok();
     let fds = env::var("LISTEN_FDS").ok();
-    let files = cli::activation_fds(getpid().as_raw_pid(), pid.as_deref(), fds.as_deref())?;
+    let files = settings::activation_fds(getpid().as_raw_pid(), pid.as_deref(), fds.as_deref())?;
     let mut inherited = ListenFd::from_env();
     let take = |(index, file)| {
         let listener = inherited.take_tcp_listener(index).ok().flatten();

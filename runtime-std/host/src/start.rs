@@ -10,12 +10,13 @@ use std::{
     thread,
 };
 
+use campana_base::{event::Event, rng::Seed};
+use campana_config::{
+    Config,
+    settings::{self, ExternalUrl, Parsed, Settings},
+};
 use campana_core::{
-    cli::{self, ExternalUrl, Parsed, Settings},
-    config::Config,
     engine::{Capability, Engine, Input, Start},
-    event::Event,
-    rng::Seed,
     time::zone::LocalZone,
 };
 
@@ -299,9 +300,9 @@ pub fn serve_at(
     }
     service_manager::notify(&log, service_manager::READY);
     if settings.config_file().is_none() {
-        log.welcome(&cli::welcome(&first, external_url));
+        log.welcome(&settings::welcome(&first, external_url));
         if let Some(path) = CONFIG_PATHS.iter().find(|path| Path::new(path).is_file()) {
-            log.welcome(&cli::unused_config_message(path));
+            log.welcome(&settings::unused_config_message(path));
         }
     }
     Ok(())

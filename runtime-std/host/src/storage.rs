@@ -14,13 +14,10 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    cli::Settings,
-    config::DEMO_LABEL,
-    engine::{Engine, Input},
-    event::{Event, Part},
-    persist::{self, Append, Recovery, Saved, Step},
-};
+use campana_base::event::{Event, Part};
+use campana_config::{DEMO_LABEL, settings::Settings};
+use campana_core::engine::{Engine, Input};
+use campana_storage::persist::{self, Append, Recovery, Saved, Step};
 
 use crate::{files, history, log::Log, modes, pool::Pool, recovery, volume::Monitor};
 

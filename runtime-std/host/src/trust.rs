@@ -12,15 +12,13 @@ mod verify;
 
 use std::{fs, sync::Arc};
 
-use campana_core::{
-    client::{
-        SecretSource,
-        exchange::Signing,
-        http::{TextSource, TlsConfig, TlsVersion},
-    },
-    config::{ClientAuth, RequiredFiles, ServerTls, TemplateFile},
-    event::Event,
+use campana_base::event::Event;
+use campana_client::{
+    SecretSource,
+    exchange::Signing,
+    http::{TextSource, TlsConfig, TlsVersion},
 };
+use campana_config::{ClientAuth, RequiredFiles, ServerTls, TemplateFile};
 use rustls::{
     ClientConfig, ServerConfig, SignatureScheme, SupportedProtocolVersion,
     sign::{CertifiedKey, SingleCertAndKey},

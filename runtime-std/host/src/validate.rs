@@ -3,16 +3,16 @@
 
 use std::fs;
 
-use campana_core::{
-    access::TokenError,
-    cli::Settings,
-    client::{
-        SecretSource,
-        http::{TextSource, TlsConfig},
-    },
-    config::{Config, RequiredFiles, ServerTls, TemplateFile},
+use campana_base::{
     event::{Event, Level},
-    wire::text,
+    text,
+};
+use campana_client::{
+    SecretSource,
+    http::{TextSource, TlsConfig},
+};
+use campana_config::{
+    Config, RequiredFiles, ServerTls, TemplateFile, access::TokenError, settings::Settings,
 };
 
 use crate::{

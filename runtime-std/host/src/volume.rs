@@ -10,10 +10,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{
-    event::Event,
-    persist::{self, CHECKPOINT_FILE, Volume},
-};
+use campana_base::event::Event;
+use campana_storage::persist::{self, CHECKPOINT_FILE, Volume};
 
 use crate::{files, log::Log};
 

@@ -10,11 +10,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{
-    api::{Checked, Guard, Head, Login, PasswordCheck, Response},
-    config::{Origin, ServerTls, Web, has_settings, web},
-    event::Event,
-};
+use campana_base::event::Event;
+use campana_config::{Origin, ServerTls, Web, has_settings, web};
+use campana_web::api::{Checked, Guard, Head, Login, PasswordCheck, Response};
 use rustls::{CommonState, ServerConfig};
 
 use crate::{

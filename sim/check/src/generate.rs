@@ -9,7 +9,7 @@ mod responder;
 mod side_paths;
 pub mod workload;
 
-use campana_core::cli;
+use campana_config::settings;
 
 pub use self::{faults::FaultKind, grid::grid};
 use crate::schedule::{Link, Schedule, Settings};
@@ -112,7 +112,7 @@ pub fn empty(seed: u64, members: usize) -> Schedule {
 
 /// Returns the server's default flags and route timers.
 pub fn default_settings(is_clustered: bool) -> Settings {
-    let flags = cli::Settings::default();
+    let flags = settings::Settings::default();
     let (cluster, dispatch_start_delay, dispatch_warm_up) =
         (flags.cluster(), *flags.dispatch_start_delay(), *flags.dispatch_warm_up());
     let if_clustered = |it: std::time::Duration| if is_clustered { it.as_secs_f64() } else { 0.0 };

@@ -1,4 +1,4 @@
-//! Random testing of campana in the [simulator](campana_sim).
+//! Random testing of campana in the [simulator](campana_sim_world).
 //!
 //! It is one pipeline: [`generate`] turns a profile and a seed into a [`schedule`], [`play`] turns
 //! that into a [`run`], and [`check`] returns the violations of the invariants.

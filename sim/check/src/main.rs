@@ -13,7 +13,7 @@ use std::{
 };
 
 use campana_core::time::duration::parse_prometheus;
-use campana_sim_check::{
+use campana_sim::{
     generate::{Bounds, FaultKind, Profile, generate_within, grid},
     schedule::Schedule,
 };

@@ -6,11 +6,9 @@ mod requests;
 
 use std::time::Duration;
 
-use campana_core::{
-    config::join_extensions,
-    event::{Event as LogEvent, Level},
-};
-use campana_sim::{Behaviour, Clock, Fault, Fleet, HostId, HostSpec, Link, START};
+use campana_base::event::{Event as LogEvent, Level};
+use campana_config::join_extensions;
+use campana_sim_world::{Behaviour, Clock, Fault, Fleet, HostId, HostSpec, Link, START};
 
 use self::requests::Requests;
 use crate::{

@@ -7,7 +7,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use campana_sim_check::{
+use campana_sim::{
     check::{Findings, Violation, check},
     generate::default_settings,
     parallel::{attempt, for_each},

@@ -12,7 +12,7 @@ mod posts;
 mod rota;
 mod times;
 
-pub use campana_sim::script::{
+pub use campana_sim_world::script::{
     Answer, BEGINS_AT, CALL_LENGTH, Fault, Form, Medium, NEW_PATH, RateLimit, Responder, Response,
     Role, Span, Webhook,
 };

@@ -5,8 +5,8 @@ mod workload;
 
 use std::time::Duration;
 
-use campana_core::persist::CHECKPOINT_FILE;
-use campana_sim::HostId;
+use campana_sim_world::HostId;
+use campana_storage::persist::CHECKPOINT_FILE;
 
 use self::workload::Workload;
 

@@ -10,7 +10,7 @@ use std::{
     time::Instant,
 };
 
-use campana_sim_check::{
+use campana_sim::{
     check::{Findings, Harm, Violation},
     generate::Profile,
     parallel::for_each,

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use campana_core::client::{Exchange, HttpResponse};
+use campana_client::{Exchange, HttpResponse};
 use serde_json::{Value, json};
 
 use super::Reaction;

@@ -1,6 +1,6 @@
 //! A chat integration whose message is a webhook body, since webhooks cannot have a `limit`.
 
-use campana_core::client::Exchange;
+use campana_client::Exchange;
 use serde_json::Value;
 
 const MESSAGE: &str = concat!(

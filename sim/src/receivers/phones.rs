@@ -6,7 +6,7 @@ mod polls;
 
 use std::collections::BTreeMap;
 
-use campana_core::client::{Exchange, Secret};
+use campana_client::{Exchange, Secret};
 use serde_json::{Value, json};
 
 use crate::script::{CALL_LENGTH, Form, Medium, RINGING_TIME, Span, Webhook};

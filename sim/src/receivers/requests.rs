@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use campana_core::{client::Exchange, time::Instant};
+use campana_client::Exchange;
+use campana_core::time::Instant;
 
 use super::behaviour::Behaviour;
 use crate::{

@@ -6,7 +6,9 @@ use std::{
     sync::Arc,
 };
 
-use campana_core::{config::Config, id::AlertId, label::Labels, time::Timestamp, view::View};
+use campana_config::Config;
+use campana_core::{id::AlertId, label::Labels, time::Timestamp};
+use campana_snapshot::View;
 
 use super::{Scenario, Setup};
 

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use campana_core::{
-    alert::Alert, config::Config, route::Route, simulation::pending, time::Timestamp, view::View,
-};
+use campana_config::Config;
+use campana_core::{simulation::pending, time::Timestamp};
+use campana_model::{alert::Alert, route::Route};
+use campana_snapshot::View;
 
 /// How far a test looks ahead.
 const HORIZON: Duration = Duration::from_secs(366 * 86_400);

@@ -11,12 +11,12 @@ use std::{
     path::Path,
 };
 
+use campana_config::TemplateFile;
 use campana_core::{
-    config::TemplateFile,
     label::{Mode, Op, lookalike, parse, split_labels},
     time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339, zone::LocalZone},
-    yaml::{self, Cursor, Log, Node, Problem, Value},
 };
+use campana_yaml::{Cursor, Log, Node, Problem, Value};
 
 use self::files::{Files, Source};
 use super::{
@@ -126,8 +126,8 @@ pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Ve
     const NO_TESTS: &str = "no tests found; add them under `tests:` or `routes:`";
     let log = RefCell::new(Vec::new());
     let mut scenarios = Vec::new();
-    for document in campana_core::config::split_documents(text) {
-        let root = yaml::load(&document).map_err(|problem| vec![problem])?;
+    for document in campana_config::split_documents(text) {
+        let root = campana_yaml::load(&document).map_err(|problem| vec![problem])?;
         let Some(root) = root.filter(|root| !root.is_null()) else { continue };
         let root = Cursor::root(&root, &log);
         let complaints = root.complaints();

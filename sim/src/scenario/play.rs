@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use campana_core::{label::Labels, nflog::Reason, time::Timestamp};
+use campana_core::{label::Labels, time::Timestamp};
+use campana_model::nflog::Reason;
 use serde_json::{Value, json};
 
 use super::{

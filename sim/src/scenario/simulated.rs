@@ -2,18 +2,13 @@
 
 use std::{collections::BTreeMap, fmt::Write as _, ops::Range, time::Duration};
 
+use campana_base::event::{Event, Format};
+use campana_client::{Secret, secret::TemplateUrl};
+use campana_config::{Config, Receiver};
 use campana_core::{
-    client::{Secret, secret::TemplateUrl},
-    config::{Config, Receiver},
-    engine::Request,
-    event::{Event, Format},
-    id::AlertId,
-    label::Labels,
-    notify::{Kind, WebhookConfig},
-    simulation::replace_integrations,
-    template,
-    time::Timestamp,
+    engine::Request, id::AlertId, label::Labels, simulation::replace_integrations, time::Timestamp,
 };
+use campana_integrations::{Kind, WebhookConfig};
 use serde_json::Value;
 
 use super::{
@@ -222,7 +217,7 @@ fn to_servers(config: Config) -> Config {
         Kind::Webhook(Box::new(WebhookConfig { send_resolved, url, ..WebhookConfig::default() }))
     });
     // The template files of the configuration are not on the simulated disk.
-    config.templates.get_or_insert_with(template::Set::with_defaults);
+    config.templates.get_or_insert_with(campana_template::Set::with_defaults);
     config
 }
 
@@ -396,7 +391,9 @@ impl Simulated {
             let (kind, index) = path.trim_start_matches('/').split_once('/').unwrap_or_default();
             let id = format!("{kind}[{index}]");
             let notice = self.notice(received, "");
-            let sink = template::unquote_meta(notice.body["receiver"].as_str().unwrap_or_default());
+            let sink = campana_template::unquote_meta(
+                notice.body["receiver"].as_str().unwrap_or_default(),
+            );
             let same = accepted.iter_mut().rev().find(|known| {
                 known.sink == sink
                     && known.body["groupKey"] == notice.body["groupKey"]

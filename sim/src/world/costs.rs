@@ -1,10 +1,10 @@
 //! Access for measurements of cost, which must exclude the simulator's own work and records.
 
 use campana_core::{
-    alert::AlertBatch,
     engine::{Engine, Input, Request},
     id::CallId,
 };
+use campana_model::alert::AlertBatch;
 
 use super::World;
 use crate::host::{Confirmed, HostId};

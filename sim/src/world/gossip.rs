@@ -3,11 +3,11 @@
 use std::{net::SocketAddr, time::Duration};
 
 use campana_core::{
-    cluster::{StreamCommand, StreamEvent},
     engine::Input,
     id::{ResolveId, StreamId},
     time::Instant,
 };
+use campana_gossip::{StreamCommand, StreamEvent};
 
 use super::{Scheduled, World};
 use crate::{

@@ -3,18 +3,20 @@
 
 use std::{collections::BTreeMap, hint::black_box, sync::Arc, time::Duration};
 
+use campana_base::rng::Seed;
+use campana_config::settings::Settings;
 use campana_core::{
-    cli::Settings,
     engine::{Input, Output, Request, Start, load_config},
-    history::{HistoryFilter, RecordedHistory},
     id::CallId,
     label::{Matcher, Matchers, Op},
-    persist::Saved,
-    rng::Seed,
-    silence::Draft,
     simulation::run::{Run, World, successful_result},
     time::{Instant, Now, Timestamp},
-    view::View,
+};
+use campana_model::silence::Draft;
+use campana_snapshot::View;
+use campana_storage::{
+    history::{HistoryFilter, RecordedHistory},
+    persist::Saved,
 };
 
 use crate::{

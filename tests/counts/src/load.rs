@@ -6,18 +6,17 @@ use std::{
     time::{self, Duration},
 };
 
+use campana_base::rng::Seed;
+use campana_config::settings::Settings;
 use campana_core::{
-    alert::AlertBatch,
-    cli::Settings,
     engine::{Capability, Input, Output, Request, Start, load_config},
     id::CallId,
     label::{Labels, Matcher, Matchers, Op},
-    persist::Saved,
-    rng::Seed,
-    silence::Draft,
     simulation::run::{Run, World, successful_result},
     time::{Instant, Now, Stamp, Timestamp},
 };
+use campana_model::{alert::AlertBatch, silence::Draft};
+use campana_storage::persist::Saved;
 
 /// The wall clock time at which hosts start.
 pub const START: Timestamp = Timestamp::from_parts(1_700_000_000, 0);

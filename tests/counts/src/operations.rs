@@ -2,27 +2,29 @@
 
 use std::{collections::VecDeque, hint::black_box, net::Ipv4Addr, sync::Arc, time::Duration};
 
-use campana_core::{
+use campana_base::hash::xxh64;
+use campana_config::{
     access::Peer,
-    alert::{AlertBatch, Entry},
-    api::{Admit, Head, Next, QueryContext, Site},
-    cli::{ExternalUrl, Settings},
-    config::join_extensions,
-    engine::FLUSHES_PER_CALL_MAX,
-    engine::{Input, Output, Request, Work, load_config},
-    hash::xxh64,
+    join_extensions,
+    settings::{ExternalUrl, Settings},
+};
+use campana_core::{
+    engine::{FLUSHES_PER_CALL_MAX, Input, Output, Request, Work, load_config},
     id::CallId,
     label::Labels,
-    metrics::{Process, Traffic},
-    nflog::{self, Reason},
-    notify::{Notification, NotificationAlert, data::Data, render::Render},
-    persist::{CHECKPOINT_FILE, DataFile, Saved, recover},
-    silence,
     simulation::forecast,
-    template::Set,
     time::Timestamp,
-    view,
 };
+use campana_integrations::{Notification, NotificationAlert, data::Data, render::Render};
+use campana_model::{
+    alert::{AlertBatch, Entry},
+    nflog::{self, Reason},
+    silence,
+};
+use campana_snapshot::metrics::{Process, Traffic};
+use campana_storage::persist::{CHECKPOINT_FILE, DataFile, Saved, recover};
+use campana_template::Set;
+use campana_web::api::{Admit, Head, Next, QueryContext, Site};
 
 use crate::load::{self, CONFIG, FLUSH_ONCE, Host, START};
 
@@ -209,7 +211,7 @@ fn inhibition_check() -> Box<dyn FnMut()> {
     host.post(batch);
     let view = host.0.engine.snapshot().view();
     let labels: Vec<Labels> = (0..100).map(|n| load::labels(n, n)).collect();
-    let mut scratch = view::Scratch::default();
+    let mut scratch = campana_snapshot::Scratch::default();
     let now = host.0.now.wall;
     let mut run = move || {
         let found = |labels| view.inhibiting(labels, now, &mut scratch).is_some();
@@ -407,19 +409,19 @@ impl Reader {
     pub(crate) fn get(
         &self,
         target: &str,
-        view: &Arc<view::View>,
+        view: &Arc<campana_snapshot::View>,
         now: Timestamp,
-    ) -> campana_core::api::Response {
+    ) -> campana_web::api::Response {
         self.get_with_history(target, view, now, Vec::new())
     }
 
     pub(crate) fn get_with_history(
         &self,
         target: &str,
-        view: &Arc<view::View>,
+        view: &Arc<campana_snapshot::View>,
         now: Timestamp,
         files: Vec<(String, Vec<u8>)>,
-    ) -> campana_core::api::Response {
+    ) -> campana_web::api::Response {
         let head = Head { method: "GET", target, headers: &[] };
         let Next::Query(query) = self.0.route(&head, b"", None).action else {
             panic!("{target} is not a query")

@@ -10,22 +10,23 @@ mod worker;
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
+use campana_base::rng::Seed;
+use campana_config::settings::Settings;
 use campana_core::{
-    cli::Settings,
-    cluster,
     engine::{
         Capability, Engine, Execute, Input, Output, Request, Response, Start, Work, WorkResult,
         load_config,
     },
     id::{CallId, WorkId},
     label::{Matcher, Matchers, Op},
-    nflog,
-    persist::Saved,
-    rng::Seed,
-    silence::{Draft, Id},
     simulation::run::successful_result,
     time::{Instant, Now, Timestamp},
 };
+use campana_model::{
+    nflog,
+    silence::{Draft, Id},
+};
+use campana_storage::persist::Saved;
 
 pub use self::worker::{Worker, coalesce_heap};
 use crate::load::{self, START};
@@ -171,14 +172,15 @@ impl LargeNode {
     /// As [`new`](Self::new), for a member of a cluster.
     fn member(size: Size, number: usize, worker: Worker) -> Self {
         let own = peers::address(number);
-        let mut settings = cluster::Settings::new(format!("01HF0000000000000000{number:06}"), own);
+        let mut settings =
+            campana_gossip::Settings::new(format!("01HF0000000000000000{number:06}"), own);
         if number > 0 {
             settings.peers = vec![peers::address(0).to_string()];
         }
         Self::make(size, Some(settings), worker)
     }
 
-    fn make(size: Size, gossip: Option<cluster::Settings>, worker: Worker) -> Self {
+    fn make(size: Size, gossip: Option<campana_gossip::Settings>, worker: Worker) -> Self {
         let until = START + RETENTION;
         let entry = |n: usize| {
             let at = if n < size.stale { START - Duration::from_secs(3600) } else { START };
@@ -213,7 +215,7 @@ impl LargeNode {
     fn start(
         (config, flags): (&str, &[&str]),
         saved: Saved,
-        gossip: Option<cluster::Settings>,
+        gossip: Option<campana_gossip::Settings>,
         wall: Timestamp,
         worker: Worker,
     ) -> Self {

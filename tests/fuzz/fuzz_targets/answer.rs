@@ -4,15 +4,14 @@
 
 use std::sync::{Arc, LazyLock};
 
+use campana_client::{HttpResponse, Outcome, SessionInput};
+use campana_config::{Config, LoadOptions, Origin};
 use campana_core::{
-    alert::Alert,
-    client::{HttpResponse, Outcome, SessionInput},
-    config::{self, Config, LoadOptions, Origin},
     label::{Labels, Mode},
-    nflog::Reason,
-    notify::{Attempt, Job, Notification, NotificationAlert, Step},
     time::{Stamp, Timestamp},
 };
+use campana_integrations::{Attempt, Job, Notification, NotificationAlert, Step};
+use campana_model::{alert::Alert, nflog::Reason};
 use libfuzzer_sys::fuzz_target;
 
 const NOW: Timestamp = Timestamp::from_parts(1_704_067_200, 0);
@@ -22,7 +21,7 @@ static CONFIGURED: LazyLock<Config> = LazyLock::new(|| {
     let origin = Origin { file: "c.yml", directory: "" };
     let rules =
         LoadOptions { mode: Mode::Fallback, retention: std::time::Duration::from_secs(432_000) };
-    let config = config::load(CONFIG.as_bytes(), &origin, &rules).expect("valid");
+    let config = campana_config::load(CONFIG.as_bytes(), &origin, &rules).expect("valid");
     config.complete(&[]).expect("there are no files")
 });
 

@@ -1,10 +1,8 @@
 //! API requests with an arbitrary target and body.
 #![no_main]
 
-use campana_core::{
-    api::{Head, Site},
-    cli::{ExternalUrl, Settings},
-};
+use campana_config::settings::{ExternalUrl, Settings};
+use campana_web::api::{Head, Site};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|request: (&str, &[u8])| {

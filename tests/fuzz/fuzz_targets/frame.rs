@@ -2,7 +2,7 @@
 //! be plain ASCII and contain no second request.
 #![no_main]
 
-use campana_core::api::frame;
+use campana_web::api::frame;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

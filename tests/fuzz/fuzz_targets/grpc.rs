@@ -2,12 +2,10 @@
 //! call must end after a bounded number of reads, and write only complete, valid frames.
 #![no_main]
 
-use campana_core::{
-    client::{
-        grpc::{Call, Settings},
-        stream_protocol::{IoRequest, StreamProtocol as _},
-    },
-    wire::http2::{self, Frame, PREFACE, hpack::Decoder, kind},
+use campana_client::{
+    grpc::{Call, Settings},
+    http2::{self, Frame, PREFACE, hpack::Decoder, kind},
+    stream_protocol::{IoRequest, StreamProtocol as _},
 };
 use libfuzzer_sys::fuzz_target;
 

@@ -2,7 +2,7 @@
 //! leave. They must load completely or be rejected, never load in part.
 #![no_main]
 
-use campana_core::persist::{CHECKPOINT_FILE, DataFile, decode, recover};
+use campana_storage::persist::{CHECKPOINT_FILE, DataFile, decode, recover};
 use libfuzzer_sys::fuzz_target;
 use xxhash_rust::xxh64::xxh64;
 

@@ -1,12 +1,9 @@
 //! Arbitrary compressed messages, including decompression bombs. The output must be bounded.
 #![no_main]
 
-use campana_core::{
-    wire::memberlist::GOSSIP_UNPACKED_BYTES_MAX,
-    wire::{
-        memberlist::{Message, StreamReader, decode_packet},
-        msgpack::Writer,
-    },
+use campana_gossip::{
+    memberlist::{GOSSIP_UNPACKED_BYTES_MAX, Message, StreamReader, decode_packet},
+    msgpack::Writer,
 };
 use libfuzzer_sys::fuzz_target;
 

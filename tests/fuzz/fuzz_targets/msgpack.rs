@@ -1,7 +1,7 @@
 //! Arbitrary msgpack structures.
 #![no_main]
 
-use campana_core::wire::msgpack::Reader;
+use campana_gossip::msgpack::Reader;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

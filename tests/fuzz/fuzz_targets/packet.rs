@@ -1,7 +1,7 @@
 //! Arbitrary gossip packets, which must decode to messages or to an error.
 #![no_main]
 
-use campana_core::wire::memberlist::decode_packet;
+use campana_gossip::memberlist::decode_packet;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

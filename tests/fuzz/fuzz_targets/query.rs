@@ -7,21 +7,25 @@ use std::{
     time::Duration,
 };
 
+use campana_base::rng::Seed;
+use campana_config::{
+    Origin,
+    settings::{ExternalUrl, Settings},
+    web,
+};
 use campana_core::{
-    alert::AlertBatch,
-    api::{Guard, Head, Next, QueryContext, Site},
-    cli::{ExternalUrl, Settings},
-    config::{Origin, web},
     engine::{Input, Request, Start, load_config},
     id::CallId,
     label::{Labels, Matcher, Matchers, Op},
-    metrics::{Process, Traffic},
-    rng::Seed,
-    silence::Draft,
     simulation::{RecordingReceivers, forecast, run::Run},
     time::{Instant, Now, Timestamp},
-    view::View,
 };
+use campana_model::{alert::AlertBatch, silence::Draft};
+use campana_snapshot::{
+    View,
+    metrics::{Process, Traffic},
+};
+use campana_web::api::{Guard, Head, Next, QueryContext, Site};
 use libfuzzer_sys::fuzz_target;
 
 const NOW: Timestamp = Timestamp::from_parts(1_704_067_200, 0);

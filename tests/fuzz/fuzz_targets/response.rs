@@ -2,7 +2,7 @@
 //! leaves unchanged, and its head must not depend on the reads.
 #![no_main]
 
-use campana_core::client::http1::Normalizer;
+use campana_client::http1::Normalizer;
 use libfuzzer_sys::fuzz_target;
 
 /// Returns the output for these reads, which the end of the stream follows.

@@ -2,7 +2,7 @@
 //! of reads.
 #![no_main]
 
-use campana_core::client::{
+use campana_client::{
     Secret,
     smtp::{Login, Mail, Security, Session, Settings},
     stream_protocol::IoRequest,

@@ -2,7 +2,7 @@
 //! panic.
 #![no_main]
 
-use campana_core::persist::{self, CHECKPOINT_FILE, DataFile};
+use campana_storage::persist::{self, CHECKPOINT_FILE, DataFile};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

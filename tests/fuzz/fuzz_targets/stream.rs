@@ -1,10 +1,8 @@
 //! Arbitrary gossip streams, which must give the same result whole and in chunks.
 #![no_main]
 
-use campana_core::wire::{
-    memberlist::{StreamMessage, StreamReader},
-    mesh,
-};
+use campana_gossip::memberlist::{StreamMessage, StreamReader};
+use campana_model::mesh;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

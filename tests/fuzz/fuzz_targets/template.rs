@@ -2,10 +2,8 @@
 //! panic.
 #![no_main]
 
-use campana_core::{
-    template::{Env, Set, Value},
-    time::Timestamp,
-};
+use campana_core::time::Timestamp;
+use campana_template::{Env, Set, Value};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use campana_core::client::{
+use campana_client::{
     Environment, Secret,
     connection_plan::{ConnectionPlan, TunnelStep},
     http::ProxyConfig,

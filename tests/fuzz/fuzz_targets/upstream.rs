@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use campana_core::persist::{DataFile, export, recover};
+use campana_storage::persist::{DataFile, export, recover};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

@@ -8,6 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use campana_tests::drivers::Program;
 use nix::{
     time::{clock_getcpuclockid, clock_gettime},
     unistd::Pid,
@@ -16,7 +17,6 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tempfile::TempDir;
 
 use super::client::Client;
-use campana_tests::drivers::Program;
 
 /// The timeout for a server to become ready or idle.
 const TIMEOUT: Duration = Duration::from_secs(30);

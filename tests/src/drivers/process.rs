@@ -14,7 +14,7 @@ use std::{
 };
 
 use campana_core::time::Timestamp;
-use campana_sim::scenario::{
+use campana_sim_world::scenario::{
     Behaviour, Expected, Scenario,
     check::{Notification, Tolerance, show},
     play::{Outcome, Target, play},
@@ -200,7 +200,7 @@ impl Target for Process<'_> {
 
 #[cfg(test)]
 mod tests {
-    use campana_sim::scenario::{at, between, check::check, firing, resolved};
+    use campana_sim_world::scenario::{at, between, check::check, firing, resolved};
     use serde_json::json;
 
     use super::*;

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use campana_core::{
-    config::{self, Config, LoadOptions, Origin, RequiredFiles, Rollback},
-    interval::Spec,
-};
+use campana_config::{Config, LoadOptions, Origin, RequiredFiles, Rollback};
 use campana_host::{files, trust};
+use campana_model::interval::Spec;
 use serde_json::{Map, Value as Json, json};
 
 use super::{Failure, ProbeRequest, ProbeResult, fields, time};
@@ -28,7 +26,7 @@ pub(super) fn load_below(request: &ProbeRequest, keys: &str) -> Result<Config, F
 fn load_text(request: &ProbeRequest, text: &[u8]) -> Result<Config, Failure> {
     let rules = LoadOptions { mode: request.mode()?, retention: Duration::from_secs(120 * 3600) };
     let origin = Origin { file: "config.yml", directory: "" };
-    config::load(text, &origin, &rules).map_err(|error| Failure::at("load", error))
+    campana_config::load(text, &origin, &rules).map_err(|error| Failure::at("load", error))
 }
 
 /// `config`: reads a configuration and prints it again.
@@ -96,7 +94,7 @@ fn spec(spec: &Spec) -> Json {
         list.as_ref().map(|list| list.iter().map(|range| range.to_string().into()).collect())
     }
     let times = spec.times.as_ref().map(|times| {
-        let show = |range: &campana_core::interval::TimeRange| {
+        let show = |range: &campana_model::interval::TimeRange| {
             json!({"start_time": range.start_text(), "end_time": range.end_text()})
         };
         times.iter().map(show).collect()

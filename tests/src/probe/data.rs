@@ -2,17 +2,21 @@
 
 use std::sync::Arc;
 
+use campana_config::settings::{ExternalUrl, Settings};
 use campana_core::{
-    alert::{self, Alert},
-    api::{Head, Next, Site},
-    cli::{ExternalUrl, Settings},
     engine::Request,
     label::{Labels, Mode},
-    nflog::Reason,
-    notify::{Integration, Job, Kind, Notification, NotificationAlert, data::Data, render},
-    template::{self, Set},
     time::{Stamp, Timestamp},
 };
+use campana_integrations::{
+    Integration, Job, Kind, Notification, NotificationAlert, data::Data, render,
+};
+use campana_model::{
+    alert::{self, Alert},
+    nflog::Reason,
+};
+use campana_template::Set;
+use campana_web::api::{Head, Next, Site};
 use serde_json::{Value as Json, json};
 
 use super::{Failure, ProbeRequest, ProbeResult, fields, time};
@@ -104,7 +108,7 @@ pub(super) fn reason(request: &ProbeRequest) -> Result<Reason, Failure> {
 }
 
 /// Builds the template data from the request's alerts.
-pub(super) fn template_data(request: &ProbeRequest) -> Result<template::Data, Failure> {
+pub(super) fn template_data(request: &ProbeRequest) -> Result<campana_template::Data, Failure> {
     let receiver = request.text_or("receiver", "x")?;
     let kind = Kind::Log(Box::default());
     let job = Job {
@@ -172,7 +176,7 @@ pub(super) fn alerts_checked(request: &ProbeRequest) -> ProbeResult {
         let short: String = fingerprint.to_string().chars().take(7).collect();
         let mut result = json!({
             "fingerprint": fingerprint.to_string(),
-            "status": campana_core::notify::data::status(resolved),
+            "status": campana_integrations::data::status(resolved),
             "name": name,
             "string": format!("{name}[{short}][{word}]"),
         });

@@ -1,11 +1,9 @@
 //! Matchers and the hashes of label sets.
 
-use campana_core::{
-    hash::fnv1a,
-    label::{
-        Labels, Matcher, Matchers,
-        parse::{self, Warning},
-    },
+use campana_base::hash::fnv1a;
+use campana_core::label::{
+    Labels, Matcher, Matchers,
+    parse::{self, Warning},
 };
 use serde_json::{Value as Json, json};
 

@@ -1,6 +1,6 @@
 //! Emails in the format of the recordings: the envelope and the message.
 
-use campana_core::client::smtp::Session;
+use campana_client::smtp::Session;
 use serde_json::{Value as Json, json};
 
 use super::lossy;

@@ -3,14 +3,12 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use campana_core::{
-    client::{Exchange, HttpResponse as Reply, Outcome, SessionInput},
-    nflog,
-    notify::{Attempt, Integration, Job, Notification, Step},
-    template::Set,
-    time::Timestamp,
-};
+use campana_client::{Exchange, HttpResponse as Reply, Outcome, SessionInput};
+use campana_core::time::Timestamp;
 use campana_host::files;
+use campana_integrations::{Attempt, Integration, Job, Notification, Step};
+use campana_model::nflog;
+use campana_template::Set;
 use serde_json::{Map, Value as Json, json};
 
 use super::{Failure, ProbeRequest, ProbeResult, config, data, fields, lossy, mail, text};

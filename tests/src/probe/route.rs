@@ -2,13 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use campana_core::{
-    hash::sha256_hex,
-    id::AlertId,
+use campana_base::hash::sha256_hex;
+use campana_core::{id::AlertId, label::Labels, time::duration::format_go_duration};
+use campana_model::{
     inhibit::{Inhibitor, Scratch},
-    label::Labels,
     route::{GroupBy, Route, Tree},
-    time::duration::format_go_duration,
 };
 use serde_json::{Value as Json, json};
 

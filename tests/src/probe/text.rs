@@ -1,12 +1,9 @@
 //! Probe operations for templates, templated structures, durations and truncation.
 
-use campana_core::{
-    notify::{json::write_value, render::structure},
-    schema::Any,
-    template::{self, Env, Set, Value, truncate_bytes, truncate_chars},
-    time::duration,
-    yaml,
-};
+use campana_client::schema::Any;
+use campana_core::time::duration;
+use campana_integrations::{json::write_value, render::structure};
+use campana_template::{Env, Set, Value, truncate_bytes, truncate_chars};
 use serde_json::Value as Json;
 
 use super::{Failure, ProbeRequest, ProbeResult, data, fields};
@@ -42,7 +39,8 @@ pub(super) fn deepcopy(request: &ProbeRequest) -> ProbeResult {
     let env = Env { now: request.now()?, ..Env::default() };
     let json = if request.has("yaml") {
         let text = request.text("yaml")?;
-        let node = yaml::load(&text).map_err(|problem| Failure::at("load", problem.text))?;
+        let node =
+            campana_yaml::load(&text).map_err(|problem| Failure::at("load", problem.text))?;
         node.map_or(Ok(Json::Null), |node| Any::of(&node).to_json()).map_err(Failure::new)?
     } else {
         request.0.get("value").cloned().unwrap_or_default()
@@ -73,7 +71,7 @@ fn value(request: &ProbeRequest) -> Result<(Value, Option<Json>), Failure> {
         return Ok((Value::from_json(raw), None));
     }
     if let Some(data) = request.get("data") {
-        let data = template::Data::from_json(&data.to_string()).map_err(Failure::new)?;
+        let data = campana_template::Data::from_json(&data.to_string()).map_err(Failure::new)?;
         return Ok((Value::Data(data.into()), None));
     }
     if request.get("alerts").is_none() {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, env};
 
-use campana_sim::{
+use campana_sim_world::{
     Behaviour, Fleet,
     fleet::{PAGER, config},
 };

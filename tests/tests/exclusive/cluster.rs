@@ -18,7 +18,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::delivery::INTEGRATION_SENDS_MAX;
+use campana_dispatch::delivery::INTEGRATION_SENDS_MAX;
 use campana_tests::{
     StopOnDrop,
     cluster::{GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, Setup, free_address, wait_ready},

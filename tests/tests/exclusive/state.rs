@@ -4,10 +4,10 @@ use std::{collections::BTreeSet, fs, path::Path, thread, time::Duration};
 
 use campana_core::{
     label::{Matcher, Matchers, Op},
-    persist::{self, Saved},
-    silence::Silence,
     time::Timestamp,
 };
+use campana_model::silence::Silence;
+use campana_storage::persist::{self, Saved};
 use campana_tests::{
     cluster::{Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, free_address, wait, wait_ready},
     drivers::{built_program, tool},

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::cli::ENVIRONMENT;
+use campana_config::settings::ENVIRONMENT;
 use campana_tests::{
     drivers::{Launcher, Program},
     mock::{self, Received, Server, Tls},

@@ -23,7 +23,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::persist::{DataFile, Saved, is_state, recover};
+use campana_storage::persist::{DataFile, Saved, is_state, recover};
 use campana_tests::{
     drivers::{Launcher, Program, built_program, tool},
     http,

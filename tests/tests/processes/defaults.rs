@@ -9,7 +9,7 @@ use std::{
     path::Path,
 };
 
-use campana_core::config::default_text;
+use campana_config::default_text;
 use campana_tests::{
     drivers::{Ctl, Launcher, Program, ctl},
     http::{self, Response},

@@ -20,22 +20,22 @@ use std::{
     time::{Duration, Instant},
 };
 
+use campana_base::rng::Seed;
+use campana_client::HttpResponse;
+use campana_config::settings::Settings;
 use campana_core::{
-    alert::AlertBatch,
-    cli::Settings,
-    client::HttpResponse,
     engine::{self, Input, Request, Start, load_config},
     id::CallId,
     label::Labels,
-    persist::Saved,
-    rng::Seed,
-    simulation::compare::REPLAY_TOLERANCE,
     simulation::{
+        compare::REPLAY_TOLERANCE,
         run::{Run, World, successful_result},
         with_logging_integrations,
     },
     time::{Now, Stamp, Timestamp},
 };
+use campana_model::alert::AlertBatch;
+use campana_storage::persist::Saved;
 use campana_tests::{
     drivers::{Launcher, Output, ctl},
     sink::Sink,

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::wire::memberlist::{
+use campana_gossip::memberlist::{
     Alive, Dead, Message, NodeState, PushNode, PushPull, StreamMessage, VSN, encode_message,
     encode_stream, packets,
 };

@@ -11,10 +11,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{
-    cli::{self, Parsed},
-    simulation::compare::REPLAY_TOLERANCE,
-};
+use campana_config::settings::{self, Parsed};
+use campana_core::simulation::compare::REPLAY_TOLERANCE;
 use campana_tests::{
     drivers::{Launcher, Output, Program, built_program, ctl},
     sink::Sink,
@@ -159,7 +157,7 @@ fn check(what: &str, problems: &[String]) {
 /// Returns whether the server accepts a flag.
 fn is_server_flag(flag: &str) -> bool {
     let words = ["campana", flag, "--version"].map(str::to_owned);
-    let parsed = cli::Settings::parse(&words, &mut |_| Err("there are no files".to_owned()));
+    let parsed = settings::Settings::parse(&words, &mut |_| Err("there are no files".to_owned()));
     matches!(parsed, Ok(Parsed::Print(_)))
         || parsed.is_err_and(|error| !error.contains("unknown long flag"))
 }

@@ -14,14 +14,12 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    metrics::Build,
-    yaml::{self, Node},
-};
+use campana_config::build::Build;
 use campana_tests::{
     cluster::AllMetrics,
     drivers::{Launcher, Output, built_program, ctl, tool},
 };
+use campana_yaml::Node;
 
 campana_tests::on_both! {
     the_service_manager_is_notified_of_readiness_and_shutdown,
@@ -180,7 +178,7 @@ const OPERATORS: [&str; 11] = [
 fn the_helm_values_name_the_compatible_version() {
     let path = packaging().join("examples/kube-prometheus-stack.values.yml");
     let text = fs::read_to_string(path).expect("it is there");
-    let values = yaml::load(&text).expect("YAML").expect("a document");
+    let values = campana_yaml::load(&text).expect("YAML").expect("a document");
     let spec = field(field(&values, "alertmanager"), "alertmanagerSpec");
     let (minor, _) = Build::this().compatible.rsplit_once('.').expect("three numbers");
     assert_eq!(field(spec, "version").text(), Some(&*format!("v{minor}.0")));
@@ -191,7 +189,7 @@ fn the_helm_values_name_the_compatible_version() {
 fn the_values_of_the_plain_chart_name_this_version() {
     let path = packaging().join("examples/alertmanager-chart.values.yml");
     let text = fs::read_to_string(path).expect("it is there");
-    let values = yaml::load(&text).expect("YAML").expect("a document");
+    let values = campana_yaml::load(&text).expect("YAML").expect("a document");
     assert_eq!(field(field(&values, "image"), "tag").text(), Some(env!("CARGO_PKG_VERSION")));
 }
 
@@ -205,7 +203,7 @@ fn the_prometheus_rule_has_the_example_rules() {
 
 /// Returns the value of a key in a YAML map.
 fn field<'a>(map: &'a Node, name: &str) -> &'a Node {
-    let yaml::Value::Map(entries) = &map.value else { panic!("{name} is not in a map") };
+    let campana_yaml::Value::Map(entries) = &map.value else { panic!("{name} is not in a map") };
     let entry = entries.iter().find(|(key, _)| key.text() == Some(name));
     &entry.unwrap_or_else(|| panic!("{name} is missing")).1
 }

@@ -8,8 +8,8 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{config, time::rfc3339::parse_rfc3339};
-use campana_sim::{Fleet, HostSpec};
+use campana_core::time::rfc3339::parse_rfc3339;
+use campana_sim_world::{Fleet, HostSpec};
 use campana_tests::{
     drivers::{Launcher, Program},
     mock::{DISCONNECT, Server, Tls, response},
@@ -48,7 +48,7 @@ fn get(program: &Program, path: &str) -> String {
 
 #[test]
 fn every_key_is_declared() {
-    let sections = config::sections();
+    let sections = campana_config::sections();
     let is_declared = |path: &str| {
         let mut names = path.split('.').filter(|it| *it != "*").map(|it| it.trim_end_matches("[]"));
         let last = names.try_fold("configuration", |section, name| {

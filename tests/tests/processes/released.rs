@@ -12,18 +12,16 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    time::{
-        Timestamp,
-        rfc3339::{parse_rfc3339, utc_millis},
-    },
-    yaml::{self, Node},
+use campana_core::time::{
+    Timestamp,
+    rfc3339::{parse_rfc3339, utc_millis},
 };
 use campana_host::clock;
 use campana_tests::{
     drivers::{Ctl, Launcher, Output, Program},
     shim::Shim,
 };
+use campana_yaml::Node;
 use serde_json::Value;
 
 campana_tests::on_both! {
@@ -123,7 +121,7 @@ fn api_items(directory: &Path) -> BTreeSet<String> {
         for (key, value) in node.entries() {
             collect(value, &format!("{path}/{}", key.text().expect("a text")), items);
         }
-        if let yaml::Value::List(list) = &node.value {
+        if let campana_yaml::Value::List(list) = &node.value {
             for item in list {
                 let is_name = |it: &&(Node, Node)| matches!(it.0.text(), Some("name" | "$ref"));
                 let name = item.entries().iter().find(is_name).map_or(item, |it| &it.1);
@@ -133,7 +131,7 @@ fn api_items(directory: &Path) -> BTreeSet<String> {
     }
     let text = fs::read_to_string(directory.join("openapi.yaml")).expect("it is there");
     let mut items = BTreeSet::new();
-    collect(&yaml::load(&text).expect("YAML").expect("a document"), "", &mut items);
+    collect(&campana_yaml::load(&text).expect("YAML").expect("a document"), "", &mut items);
     items
 }
 

@@ -13,7 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::wire::protobuf::{Reader, Value};
+use campana_base::protobuf::{Reader, Value};
 use campana_tests::{
     drivers::{Launcher, Program},
     http::raw,

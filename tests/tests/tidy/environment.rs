@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use campana_core::cli::ENVIRONMENT;
+use campana_config::settings::ENVIRONMENT;
 
 use super::{
     report,

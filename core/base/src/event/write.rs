@@ -10,11 +10,9 @@ use super::{
     table::Event,
 };
 use crate::{
+    go_literal::push_quoted,
+    json::{Escape, Json},
     time::{Stamp, Timestamp, duration::format_go_duration, rfc3339},
-    wire::{
-        json::{Escape, Json},
-        literal::push_quoted,
-    },
 };
 
 /// Maximum bytes of a value in a log line. Group keys contain the matchers of their routes, which

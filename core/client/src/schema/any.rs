@@ -8,13 +8,11 @@ use alloc::{
     vec::Vec,
 };
 
+use campana_template::format_float;
+use campana_yaml::{Abort, Cursor, Node, Out, Value, emit::Key, load, scalar::Resolved};
 use serde_json::{Map, Number, Value as Json};
 
 use super::{Context, Field};
-use crate::{
-    template::format_float,
-    yaml::{Abort, Cursor, Node, Out, Value, emit::Key, load, scalar::Resolved},
-};
 
 /// A free-form value with YAML 1.1 types.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -9,8 +9,9 @@ use alloc::{
 };
 use core::time::Duration;
 
+use campana_yaml::Out;
+
 use super::{Any, Field, GoDuration, GoDurationString, PromDuration, Smarthost, Url};
-use crate::yaml::Out;
 
 /// A YAML map with fixed keys.
 #[derive(Clone, Debug, PartialEq)]

@@ -10,11 +10,10 @@ use alloc::{
 };
 use core::ops::ControlFlow;
 
+use campana_template::format_float;
+use campana_yaml::{Abort, Cursor, Out, scalar::Resolved};
+
 use super::Context;
-use crate::{
-    template::format_float,
-    yaml::{Abort, Cursor, Out, scalar::Resolved},
-};
 
 /// A value of the configuration.
 pub trait Field {

@@ -38,11 +38,8 @@ macro_rules! __keys {
 
         const _: () = {
             use alloc::{string::String, vec::Vec};
-
-            use $crate::{
-                schema::{DeclaredKey, Describe, Section, concat_names},
-                yaml::SectionKey,
-            };
+use campana_yaml::SectionKey;
+use $crate::schema::{DeclaredKey, Describe, Section, concat_names};
 
             const COUNT: usize = [$($key),+].len() $($(+ $other::NAMES.len())?)+;
 

@@ -3,11 +3,10 @@
 use alloc::format;
 use core::{ops::ControlFlow, time::Duration};
 
+use campana_base::time::duration::{self, format_go, format_prometheus};
+use campana_yaml::{Abort, Cursor, Out, scalar::Resolved};
+
 use super::{Context, Field};
-use crate::{
-    time::duration::{self, format_go, format_prometheus},
-    yaml::{Abort, Cursor, Out, scalar::Resolved},
-};
 
 /// A duration in Prometheus' form: `1h30m`, `2d`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -69,9 +69,9 @@ macro_rules! __schema {
         impl $crate::schema::Field for $name {
             fn read(
                 &mut self,
-                at: &$crate::yaml::Cursor<'_>,
+                at: &campana_yaml::Cursor<'_>,
                 context: &$crate::schema::Context<'_>,
-            ) -> Result<(), $crate::yaml::Abort> {
+            ) -> Result<(), campana_yaml::Abort> {
                 const KEYS: &[&str] = &[$( $crate::schema::schema!(@key $field $($key)?), )*];
                 at.fields(KEYS, |key, at| {
                     $( if key == $crate::schema::schema!(@key $field $($key)?) {
@@ -87,8 +87,8 @@ macro_rules! __schema {
                 Ok(())
             }
 
-            fn print(&self) -> $crate::yaml::Out {
-                let mut fields = $crate::yaml::emit::Fields::default();
+            fn print(&self) -> campana_yaml::Out {
+                let mut fields = campana_yaml::emit::Fields::default();
                 $( $crate::schema::schema!(
                     @print fields, $crate::schema::schema!(@key $field $($key)?),
                     &self.$field, $($mode)?

@@ -7,11 +7,10 @@ use alloc::{
 };
 
 use super::{Context, Field};
-pub use crate::wire::url::redact;
-use crate::{
-    wire::url::{self, escape_query},
-    yaml::{Abort, Cursor, Out},
-};
+pub use campana_base::url::redact;
+
+use campana_base::url::{self, escape_query};
+use campana_yaml::{Abort, Cursor, Out};
 
 /// A non-secret `http` or `https` URL; empty if unset. Its credentials and query are shown as
 /// `xxxxx`.

@@ -1,6 +1,9 @@
 //! The duty behind a notification. A reader of history could not derive it after a reload.
 
-use crate::{engine::observation::ObserverContext, nflog::Key, on_call::Duty, time::Timestamp};
+use campana_base::time::Timestamp;
+use campana_model::{nflog::Key, on_call::Duty};
+
+use crate::engine::observation::ObserverContext;
 
 /// Returns the duty behind a notification. `first_start` gives the earliest start of its alerts.
 pub(super) fn duty(

@@ -3,17 +3,21 @@
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
-use crate::{
-    alert::{Entry, Mark},
-    engine::{observation::ObserverContext, pipeline::Flush},
+use campana_base::{
     hash::xxh64_seeded,
-    history::detail::MuteCause,
     id::{AlertId, RouteId},
-    inhibit,
     map::Map,
-    metrics::Suppressed,
-    template::subject_of,
 };
+use campana_dispatch::pipeline::Flush;
+use campana_model::{
+    alert::{Entry, Mark},
+    inhibit,
+};
+use campana_snapshot::metrics::Suppressed;
+use campana_storage::history::detail::MuteCause;
+use campana_template::subject_of;
+
+use crate::engine::observation::ObserverContext;
 
 /// A way in which an alert can be muted. Several can hold at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -12,27 +12,31 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::peer::{self, PeerEntry};
-use crate::{
+use campana_base::{
+    cow_slab::Snapshot,
+    id::{AlertId, GroupId},
+    time::{Instant, Now, Timestamp},
+};
+use campana_config::{Config, build::Build};
+use campana_dispatch::{notification_log::NotificationLog, state::group_timer};
+use campana_integrations::NotificationAlert;
+use campana_model::{
     alert::{self, Alert, Mark, Restored},
-    config::Config,
-    cow::Snapshot,
-    engine::{notification_log::NotificationLog, state::group_timer},
     group::Group,
+    nflog,
+    on_call::{Duty, OnCallSnapshot},
+    silence::{self, Silence, State},
+};
+use campana_storage::{
     history::{
         Change, Lifecycle, NotificationFields, Writer,
         detail::{self, AlertState, Detail, Outcome, Process, Running, Timer},
         header,
     },
-    id::{AlertId, GroupId},
-    metrics::Build,
-    nflog,
-    notify::NotificationAlert,
-    on_call::{Duty, OnCallSnapshot},
     persist::{RunLength, Saved},
-    silence::{self, Silence, State},
-    time::{Instant, Now, Timestamp},
 };
+
+use super::peer::{self, PeerEntry};
 
 /// A history event and its time.
 #[derive(Debug)]

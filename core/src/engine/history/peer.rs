@@ -6,14 +6,13 @@
 
 use alloc::{format, vec::Vec};
 
-use crate::{
-    config::Config,
-    hash::xxh64,
-    history::{NotificationFields, Writer, detail::Detail},
+use campana_base::{hash::xxh64, time::Timestamp};
+use campana_config::Config;
+use campana_model::{
     nflog::{Key, Notified, group_key, notified::SAME_WITHIN},
     on_call::Duty,
-    time::Timestamp,
 };
+use campana_storage::history::{NotificationFields, Writer, detail::Detail};
 
 /// A log entry that is newer than the last known notification of its key.
 #[derive(Debug)]

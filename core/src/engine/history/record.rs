@@ -8,44 +8,47 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{
-    History,
-    duty::duty,
-    packing::{Note, NoteKind, Report},
-    peer::{self, PeerEntry},
+use campana_base::{
+    event::Event,
+    id::{AlertId, DeliveryId},
+    time::{Deadline, Instant, Now, Stamp, Timestamp},
 };
-use crate::{
+use campana_dispatch::{
+    delivery::{Attempted, End, Finished},
+    naming::{integration_id_of, integration_name},
+    notifier::{Undelivered, Wait},
+    pipeline::Flush,
+};
+use campana_gossip::Cluster;
+use campana_integrations::{Integration, NotificationAlert};
+use campana_model::{
     alert::{
         Change, PostedRef,
         firing::{self, Cause, Transition, Update},
     },
-    cluster::Cluster,
     decision_log::IntegrationId,
-    delivery::{Attempted, End, Finished},
-    engine::{
-        naming::{integration_id_of, integration_name},
-        notifier::{Undelivered, Wait},
-        observation::{Observation, ObserverContext},
-        pipeline::Flush,
-    },
-    event::Event,
     group::FlushResult,
-    history::{
-        detail::{Coverage, CoverageChange, Detail, Outcome, Post, Target},
-        on_call::ESCALATION_REASON,
-    },
-    id::{AlertId, DeliveryId},
-    metrics::FailureReason,
     nflog,
-    notify::{Integration, NotificationAlert},
     on_call::{
         Acknowledgement,
         record::{Content, Id},
         store::Changed,
     },
     silence,
-    time::{Deadline, Instant, Now, Stamp, Timestamp},
 };
+use campana_snapshot::metrics::FailureReason;
+use campana_storage::history::{
+    detail::{Coverage, CoverageChange, Detail, Outcome, Post, Target},
+    on_call::ESCALATION_REASON,
+};
+
+use super::{
+    History,
+    duty::duty,
+    packing::{Note, NoteKind, Report},
+    peer::{self, PeerEntry},
+};
+use crate::engine::observation::{Observation, ObserverContext};
 
 /// Maximum alerts, and notification log entries, in the snapshot at the start of a history file. A
 /// larger snapshot is omitted: it would take more space than the events.

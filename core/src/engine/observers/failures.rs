@@ -8,20 +8,21 @@ use alloc::{
     vec::Vec,
 };
 
-use crate::{
-    cli::Capability,
-    client::Cause,
+use campana_base::event::Event;
+use campana_client::Cause;
+use campana_config::settings::Capability;
+use campana_dispatch::{
     delivery::{Attempted, End, Finished},
-    engine::{
-        naming::{integration_id_of, integration_name},
-        notifier::Undelivered,
-        observation::ObserverContext,
-        submission::NO_FLUSH,
-    },
-    event::Event,
+    naming::{integration_id_of, integration_name},
+    notifier::Undelivered,
+    submission::NO_FLUSH,
+};
+use campana_model::{
     group::{FlushInProgress, Group},
     nflog::Key,
 };
+
+use crate::engine::observation::ObserverContext;
 
 /// Returns the warning about an attempt that will be retried.
 pub(super) fn retry_warning(

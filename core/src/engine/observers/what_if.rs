@@ -10,21 +10,22 @@ use alloc::{
 };
 use core::time::Duration;
 
+use campana_base::{
+    id::{CallId, ReadId, Requester, WorkId},
+    time::{Instant, Now},
+};
+use campana_config::{Config, keep_extensions, settings::Settings};
+use campana_snapshot::{
+    compared::{Comparison, WhatIfJob},
+    request::{RequestError, Response, WhatIfRequest},
+};
+use campana_storage::history::detail::mark_live;
 use thiserror::Error;
 
-use crate::{
-    cli::Settings,
-    config::{Config, keep_extensions},
-    engine::{
-        Output, PartResult, WhatIf, Work,
-        effects::Effects,
-        history::{History, StoredFile},
-    },
-    history::detail::mark_live,
-    id::{CallId, ReadId, Requester, WorkId},
-    request::{RequestError, Response, WhatIfRequest},
-    time::{Instant, Now},
-    view::compared::{Comparison, WhatIfJob},
+use crate::engine::{
+    Output, PartResult, WhatIf, Work,
+    effects::Effects,
+    history::{History, StoredFile},
 };
 
 /// Maximum bytes of history that a server reads for a what-if job. Decoded, they take many times as

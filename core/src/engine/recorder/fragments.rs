@@ -9,8 +9,9 @@ use alloc::{
     sync::{Arc, Weak},
 };
 
+use campana_base::{id::Counter, time::Timestamp};
+
 use super::line::Fragment;
-use crate::{id::Counter, time::Timestamp};
 
 /// Fewer entries are not worth a sweep.
 const SWEEP_MIN: usize = 64;

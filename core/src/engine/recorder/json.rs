@@ -4,18 +4,16 @@
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::line::{Fragment, Kind, Line};
-use crate::{
-    alert::Alert,
+use campana_base::{
     hash::{Fingerprint, sha256_hex},
-    inhibit::Rule,
-    label::{Labels, Matcher, Op},
-    nflog::Reason,
-    notify::NotificationAlert,
-    silence::Silence,
+    json::{self as wire, Escape},
     time::{Stamp, Timestamp, rfc3339::write_seconds},
-    wire::json::{self as wire, Escape},
 };
+use campana_integrations::NotificationAlert;
+use campana_labels::{Labels, Matcher, Op};
+use campana_model::{alert::Alert, inhibit::Rule, nflog::Reason, silence::Silence};
+
+use super::line::{Fragment, Kind, Line};
 
 /// The formats of events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -2,28 +2,32 @@
 
 use alloc::{format, vec::Vec};
 
+use campana_base::{
+    event::SilenceChange,
+    id::{AlertId, FlushId, GroupId},
+};
+use campana_config::build::Build;
+use campana_dispatch::{
+    delivery::{End, Finished, Plan},
+    pipeline::Flush,
+};
+use campana_integrations::{NotificationAlert, data};
+use campana_model::{
+    alert::{Entry, Mark},
+    group::{FlushResult, Group},
+    inhibit,
+    nflog::{Reason, hashes::has},
+    silence::{self, Id},
+};
+use campana_snapshot::metrics::Suppressed;
+
 use super::{
     GroupName, Recorder,
     fragments::Muter,
     json::{self, Format, Json},
     line::{Kind, kind},
 };
-use crate::{
-    alert::{Entry, Mark},
-    delivery::{End, Finished, Plan},
-    engine::{
-        observation::{Observation, ObserverContext},
-        pipeline::Flush,
-    },
-    event::SilenceChange,
-    group::{FlushResult, Group},
-    id::{AlertId, FlushId, GroupId},
-    inhibit,
-    metrics::{Build, Suppressed},
-    nflog::{Reason, hashes::has},
-    notify::{NotificationAlert, data},
-    silence::{self, Id},
-};
+use crate::engine::observation::{Observation, ObserverContext};
 
 const STARTUP: Kind = kind("alertmanager_startup_event", "alertmanagerStartupEvent");
 const SHUTDOWN: Kind = kind("alertmanager_shutdown_event", "alertmanagerShutdownEvent");

@@ -2,8 +2,10 @@
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
+use campana_base::id::RecordId;
+
 use super::line::Line;
-use crate::{engine::Output, id::RecordId};
+use crate::engine::Output;
 
 /// A file, or standard output. At most one write is in flight.
 #[derive(Debug)]

@@ -6,22 +6,22 @@
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use campana_base::wire::url::{MASKED, split_authority, split_userinfo};
-
-use super::{line::Line, queue::Queue};
-use crate::{
-    client::{
-        Environment, HttpConfig, HttpSession, Outcome, Request, Sender, SessionInput, files::Files,
-        outcome::fail, redactor::may_be_key, secret_cache::SecretCache, session::Next,
-    },
-    config::raw::recorder::WebhookOutput,
-    delivery::Ids,
-    engine::Output,
+use campana_base::{
     event::Event,
     id::{ReadId, Requester, SendId},
     rng::Rng,
     time::{Instant, Now, earliest},
+    url::{MASKED, split_authority, split_userinfo},
 };
+use campana_client::{
+    Environment, HttpConfig, HttpSession, Outcome, Request, Sender, SessionInput, files::Files,
+    outcome::fail, redactor::may_be_key, secret_cache::SecretCache, session::Next,
+};
+use campana_config::raw::recorder::WebhookOutput;
+use campana_dispatch::delivery::Ids;
+
+use super::{line::Line, queue::Queue};
+use crate::engine::Output;
 
 /// Maximum events queued for a URL that fails or hangs; further ones are dropped and counted. A URL
 /// that works may queue more, so that it can take a burst.

@@ -2,17 +2,11 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use crate::{
-    cli::Settings,
-    config::Config,
-    engine::notification_log::{NotificationLog, ReturnedEntries},
-    event::Event,
-    group::Groups,
-    id::GroupId,
-    inhibit::Inhibitor,
-    nflog,
-    view::View,
-};
+use campana_base::{event::Event, id::GroupId};
+use campana_config::{Config, settings::Settings};
+use campana_dispatch::notification_log::{NotificationLog, ReturnedEntries};
+use campana_model::{group::Groups, inhibit::Inhibitor, nflog};
+use campana_snapshot::View;
 
 /// A job that rebuilds the groups and the inhibition index for a new configuration.
 #[derive(Debug)]

@@ -9,27 +9,24 @@
 use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};
 use core::mem::take;
 
+use campana_base::{
+    id::{AlertId, GroupId, WorkId},
+    rng::Seed,
+    time::Now,
+};
+use campana_config::{Config, settings::Settings};
+use campana_dispatch::{
+    notification_log::{Change, NotificationLog, OldRoutes, ReturnedEntries},
+    state::State,
+};
+use campana_model::nflog;
+use campana_snapshot::View;
+
 use super::{
     Phase, Reloader,
     job::{NewGroups, Regroup, Regrouped},
 };
-use crate::{
-    cli::Settings,
-    config::Config,
-    engine::{
-        Input, Output, Work,
-        effects::Effects,
-        notification_log::{Change, NotificationLog, OldRoutes, ReturnedEntries},
-        regrouping,
-        scheduler::BatchSize,
-        state::State,
-    },
-    id::{AlertId, GroupId, WorkId},
-    nflog,
-    rng::Seed,
-    time::Now,
-    view::View,
-};
+use crate::engine::{Input, Output, Work, effects::Effects, regrouping, scheduler::BatchSize};
 
 /// The result of one batch of a regrouping, which the engine has to act on.
 pub(in crate::engine) enum Progress {

@@ -3,11 +3,10 @@
 
 use core::time::Duration;
 
+use campana_base::time::{Deadline, Instant, Reason, earliest};
+
 use super::Scheduler;
-use crate::{
-    engine::{recorder::EVENT_DRAIN, tracing::SPAN_DRAIN},
-    time::{Deadline, Instant, Reason, earliest},
-};
+use crate::engine::{recorder::EVENT_DRAIN, tracing::SPAN_DRAIN};
 
 /// How long a shutdown waits for in-flight notifications before it abandons them. Alertmanager's
 /// value.

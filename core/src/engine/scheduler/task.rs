@@ -6,14 +6,12 @@
 use alloc::{boxed::Box, collections::BTreeSet, sync::Arc};
 use core::ops::Range;
 
-use crate::{
-    cluster::Source,
-    engine::{Records, state::downtime::Lapsing},
-    id::WorkId,
-    nflog,
-    on_call::record,
-    silence::Ended,
-};
+use campana_base::id::WorkId;
+use campana_dispatch::state::downtime::Lapsing;
+use campana_gossip::Source;
+use campana_model::{nflog, on_call::record, silence::Ended};
+
+use crate::engine::Records;
 
 /// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
 /// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".

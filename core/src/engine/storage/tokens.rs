@@ -3,14 +3,12 @@
 
 use alloc::string::{String, ToString as _};
 
+use campana_base::{event::Event, id::SaveId};
+use campana_dispatch::delivery::{Deliveries, TokenFileError};
+use campana_storage::persist::TOKENS_FILE;
+
 use super::Storage;
-use crate::{
-    delivery::{Deliveries, TokenFileError},
-    engine::{Output, effects::Effects},
-    event::Event,
-    id::SaveId,
-    persist::TOKENS_FILE,
-};
+use crate::engine::{Output, effects::Effects};
 
 impl Storage {
     pub(in crate::engine) const fn is_saving_tokens(&self) -> bool {

@@ -2,20 +2,20 @@
 
 use alloc::{borrow::ToOwned as _, string::ToString as _};
 
+use campana_config::{
+    access::{Peer, Rules},
+    join_extensions,
+    settings::ExternalUrl,
+};
+use campana_model::on_call::{AcknowledgementDraft, EscalationDraft};
+use campana_snapshot::metrics::{Process, Traffic};
+use campana_storage::history::audit::{AuditRecord, Facts, Outcome};
+use campana_web::api::{Head, Next, QueryContext, Site};
 use proptest::{collection::vec as list_of, prelude::*, sample::select};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{
-    access::{Peer, Rules},
-    api::{Head, Next, QueryContext, Site},
-    cli::ExternalUrl,
-    config::join_extensions,
-    history::audit::{AuditRecord, Facts, Outcome},
-    metrics::{Process, Traffic},
-    on_call::{AcknowledgementDraft, EscalationDraft},
-    simulation::forecast::make_forecast,
-};
+use crate::simulation::forecast::make_forecast;
 
 const RULES: &str = "
 access:
@@ -75,7 +75,7 @@ impl Rig {
     }
 
     /// Posts a silence through the HTTP layer.
-    fn post_silence_as(&mut self, user: &str, body: &Value) -> crate::api::Response {
+    fn post_silence_as(&mut self, user: &str, body: &Value) -> campana_web::api::Response {
         let actor = Arc::new(self.rules().identify(&Peer::default(), Some(user)));
         let headers = [("Content-Type", "application/json")];
         let head = Head { method: "POST", target: "/api/v2/silences", headers: &headers };
@@ -86,7 +86,7 @@ impl Rig {
         site().respond(&head, self.world.replies.pop().expect("a reply"))
     }
 
-    fn respond(&mut self, action: Next) -> crate::api::Response {
+    fn respond(&mut self, action: Next) -> campana_web::api::Response {
         let Next::Query(query) = action else { panic!("{action:?} is not a query") };
         let context = QueryContext {
             traffic: &Traffic::new(1),
@@ -157,7 +157,7 @@ proptest! {
                 3 => Request::PutSilences(
                     [None, silence].map(|id| Ok(draft(id, sets.clone()))).into(),
                 ),
-                4 => Request::ExpireSilence(crate::silence::Id(silence.unwrap_or_default())),
+                4 => Request::ExpireSilence(campana_model::silence::Id(silence.unwrap_or_default())),
                 5 => acknowledge(sets),
                 _ => Request::ExpireAcknowledgement(acknowledgement.unwrap_or_default()),
             };
@@ -293,14 +293,17 @@ fn a_refusal_names_the_missing_matchers_and_is_rate_limited() {
     for _ in 0..30 {
         assert_eq!(rig.post_silence_as("ann", &body("web")).status, 403);
     }
-    assert_eq!(rig.audited().len(), crate::access::refusal_limit::AUDIT_REFUSALS_PER_USER_MAX);
+    assert_eq!(
+        rig.audited().len(),
+        campana_config::access::refusal_limit::AUDIT_REFUSALS_PER_USER_MAX
+    );
 }
 
 #[test]
 fn only_an_admin_sets_the_raw_fields_that_peers_decode() {
     let mut rig = Rig::new(&config());
     let mut body = body("ops");
-    body["annotations"] = json!({crate::silence::wire::OTHERS: "62020a00"});
+    body["annotations"] = json!({campana_model::silence::wire::OTHERS: "62020a00"});
     assert_eq!(rig.post_silence_as("ann", &body).status, 403);
     assert_eq!(rig.post_silence_as("sam", &body).status, 200);
 }
@@ -326,8 +329,10 @@ fn the_acknowledge_form_offers_only_the_alerts_within_a_scope() {
     let texts: Vec<String> = (mixed.split("name=\"matchers\" value=\"").skip(1))
         .map(|it| it.split('"').next().expect("a value").replace("&quot;", "\""))
         .collect();
-    let sets =
-        crate::ui::parse_matcher_sets(crate::label::Mode::Utf8, texts.iter().map(|it| &**it));
+    let sets = campana_web::ui::parse_matcher_sets(
+        campana_labels::Mode::Utf8,
+        texts.iter().map(|it| &**it),
+    );
     let reply = rig.call_as("ann", acknowledge(sets.expect("valid")));
     assert!(matches!(reply, Ok(Response::Acknowledged(_))), "{reply:?}");
     assert!(rig.engine.records.acknowledgements().iter().map(|it| it.alerts.len()).eq([2]));

@@ -6,39 +6,45 @@ mod on_call;
 use alloc::{sync::Arc, vec, vec::Vec};
 use core::time::Duration;
 
-use super::CONFIG;
-use crate::{
+use campana_base::{
+    event::{Event, Level},
+    id::{AlertId, CallId, ReadId},
+    rng::{Rng, Seed, Stream},
+    time::{Instant, Now, Timestamp},
+};
+use campana_config::{Config, settings::Settings};
+use campana_dispatch::{
+    delivery::Deliveries,
+    dispatcher::Dispatcher,
+    notification_log::NotificationLog,
+    notifier::{Notifier, RECEIVER_TESTS_MAX},
+    state::{Downtime, State, WakeUp},
+};
+use campana_labels::{Labels, Matcher, Matchers, Op};
+use campana_model::{
     alert::{
         AlertBatch, AlertTimes,
         firing::{Transition, Update},
     },
-    cli::Settings,
-    config::Config,
-    delivery::Deliveries,
-    engine::{
-        Output, Work,
-        dispatcher::Dispatcher,
-        effects::Effects,
-        load_config,
-        notification_log::NotificationLog,
-        notifier::{Notifier, RECEIVER_TESTS_MAX},
-        observers::Observers,
-        reloader::{Loading, Reloader},
-        replication::Replication,
-        scheduler::{Scheduler, ShutdownStep, Task, shutdown::SHUTDOWN_GRACE},
-        state::{Downtime, State, WakeUp},
-        storage::{Ack, AppendOutcome, Storage},
-    },
-    event::{Event, Level},
-    id::{AlertId, CallId, ReadId},
-    label::{Labels, Matcher, Matchers, Op},
-    metrics::Metrics,
     nflog::{Key, Log},
-    persist::Saved,
-    request::{ReceiverTest, ReceiverTestError, RequestError, Response, WhatIfRequest},
-    rng::{Rng, Seed, Stream},
     silence::{self, Draft},
-    time::{Instant, Now, Timestamp},
+};
+use campana_snapshot::{
+    metrics::Metrics,
+    request::{ReceiverTest, ReceiverTestError, RequestError, Response, WhatIfRequest},
+};
+use campana_storage::persist::Saved;
+
+use super::CONFIG;
+use crate::engine::{
+    Output, Work,
+    effects::Effects,
+    load_config,
+    observers::Observers,
+    reloader::{Loading, Reloader},
+    replication::Replication,
+    scheduler::{Scheduler, ShutdownStep, Task, shutdown::SHUTDOWN_GRACE},
+    storage::{Ack, AppendOutcome, Storage},
 };
 
 fn at(seconds: u64) -> Now {
@@ -78,7 +84,7 @@ fn post(state: &mut State, name: &str, job: &str) -> (AlertId, usize) {
     };
     state.index_alert(id);
     let mut created = 0;
-    state.place(now, id, &mut Effects::new(Level::Error), |_, _| created += 1);
+    state.place(now, id, &mut |_| {}, |_, _| created += 1);
     (id, created)
 }
 

@@ -2,15 +2,16 @@
 
 mod deltas;
 
-use super::*;
-use crate::{
-    engine::history::HISTORY_FILE_BYTES,
+use campana_storage::{
     history::{
         EventKind, HistoryFilter, RecordedHistory, file_name,
         script::{Purpose, Script},
     },
     persist::HistoryFile,
 };
+
+use super::*;
+use crate::engine::history::HISTORY_FILE_BYTES;
 
 fn with_history(files: Vec<HistoryFile>, now_ms: u64) -> Rig {
     Rig::with(CONFIG, Saved { history: Some(files), ..Saved::default() }, now_ms)
@@ -60,7 +61,7 @@ fn a_new_file_starts_with_the_current_state_and_old_files_are_removed() {
     assert_eq!(names, [&format!("data/{}", file_name(8)), &format!("data/{}", file_name(9))]);
     let (_, last) = rig.world.records.last_key_value().expect("just seen");
     let history = RecordedHistory::read(vec![("x".into(), last.clone())]);
-    let is_known = |event: &&crate::history::Event| {
+    let is_known = |event: &&campana_storage::history::Event| {
         matches!(event.what, EventKind::Fires { is_known: true, .. })
     };
     assert_eq!(history.events.iter().filter(is_known).count(), 1);
@@ -71,7 +72,7 @@ fn a_new_file_starts_with_the_current_state_and_old_files_are_removed() {
 fn a_file_with_a_large_initial_state_is_not_rotated_at_once() {
     let silences = (0..10u64).map(|n| {
         let matcher = Matcher::new("alertname", Op::Equal, "Quiet").expect("valid");
-        crate::silence::Silence {
+        campana_model::silence::Silence {
             id: format!("00000000-0000-4000-8000-{n:012}").as_str().into(),
             matcher_sets: vec![Matchers::new(vec![matcher])],
             starts_at: at(0).wall,
@@ -117,7 +118,7 @@ fn a_new_file_starts_some_time_after_an_encoding_job_panicked() {
     assert_eq!(last.alerts.len(), 60, "the file has the initial state and later alerts");
     let gaps = history(&rig).gaps(at(0).wall, at(620_000).wall);
     let [gap] = gaps[..] else { panic!("{gaps:?}") };
-    assert_eq!(gap.cause, crate::history::GapCause::Unwritten);
+    assert_eq!(gap.cause, campana_storage::history::GapCause::Unwritten);
     assert!(gap.from <= at(5000).wall && gap.until > at(600_000).wall, "{gap:?}");
 }
 
@@ -195,7 +196,7 @@ fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
 
 #[test]
 fn files_of_newer_versions_are_reported() {
-    let mut file = crate::history::header(0);
+    let mut file = campana_storage::history::header(0);
     file[8] = 2;
     let history = RecordedHistory::read(vec![("campana.history.00000001".into(), file)]);
     assert_eq!(
@@ -222,11 +223,11 @@ receivers: [{name: a, log_configs: [{send_resolved: true}]}]";
     let sent = kinds(&history(&rig)).iter().filter(|kind| **kind == "notification").count();
     assert_eq!(sent, 7);
     let files = rig.world.records.clone().into_iter().map(persist::LazyFile::in_memory);
-    let stored = crate::history::StoredHistory::new(files.collect(), false);
-    let inputs = crate::ui::RenderInputs { remembers: true, ..Default::default() };
-    let build = crate::metrics::Build::this();
-    let about = crate::ui::About { prefix: "", mode: Default::default(), build: &build };
-    let page = crate::ui::Page::find("/history", &[]).expect("a page");
+    let stored = campana_storage::history::StoredHistory::new(files.collect(), false);
+    let inputs = campana_web::ui::RenderInputs { remembers: true, ..Default::default() };
+    let build = campana_config::build::Build::this();
+    let about = campana_web::ui::About { prefix: "", mode: Default::default(), build: &build };
+    let page = campana_web::ui::Page::find("/history", &[]).expect("a page");
     let page = page
         .render_for(Default::default(), about, &rig.engine.view(), rig.now.wall, inputs, &stored)
         .body;

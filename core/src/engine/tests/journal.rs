@@ -2,11 +2,10 @@
 
 mod economy;
 
+use campana_base::event::Event;
+use campana_storage::persist::{DataFile, Sync, journal::JOURNAL_REPETITIONS, recover};
+
 use super::*;
-use crate::{
-    event::Event,
-    persist::{DataFile, Sync, journal::JOURNAL_REPETITIONS, recover},
-};
 
 /// A configuration with default intervals.
 const QUIET: &str = "route: {receiver: r, group_by: [alertname], group_wait: 0s}

@@ -1,10 +1,9 @@
 //! Which jobs run on the event loop and which on a worker.
 
+use campana_integrations::job::{LIGHT_ALERT_BYTES_MAX, LIGHT_ALERTS_MAX};
+
 use super::*;
-use crate::{
-    engine::{LIGHT_WORK_PER_TURN_MAX, flow::FLUSHES_PER_CALL_MAX},
-    notify::job::{LIGHT_ALERT_BYTES_MAX, LIGHT_ALERTS_MAX},
-};
+use crate::engine::{LIGHT_WORK_PER_TURN_MAX, flow::FLUSHES_PER_CALL_MAX};
 
 /// Posts alerts with `label` and runs until they are notified. Returns the number of jobs that were
 /// passed to a worker.

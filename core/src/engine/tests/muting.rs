@@ -2,10 +2,11 @@
 
 use alloc::format;
 
-use super::*;
-use crate::alert::Alert;
+use campana_model::alert::Alert;
 
-pub(super) fn silence(rig: &mut Rig, name: &str, ends_ms: u64) -> crate::silence::Id {
+use super::*;
+
+pub(super) fn silence(rig: &mut Rig, name: &str, ends_ms: u64) -> campana_model::silence::Id {
     let matcher = Matcher::new("alertname", Op::Equal, name).expect("no regex");
     let draft = Draft {
         id: None,

@@ -1,11 +1,11 @@
 //! Merging notification log entries from peers.
 
+use campana_dispatch::notification_log::Merged;
+use campana_gossip::Source;
+use campana_model::nflog;
+
 use super::*;
-use crate::{
-    cluster::Source,
-    engine::{exchange::Records, notification_log::Merged},
-    nflog,
-};
+use crate::engine::exchange::Records;
 
 #[test]
 fn an_expired_entry_outlives_an_older_entry_of_a_peer() {
@@ -32,7 +32,7 @@ fn an_expired_entry_outlives_an_older_entry_of_a_peer() {
     let mut bytes = Vec::new();
     nflog::wire::to_wire(&key, &theirs).encode(&mut bytes);
     let now = rig.now;
-    let records = || Records::decode(crate::wire::gossip::NFLOG_KEY, &bytes);
+    let records = || Records::decode(campana_gossip::payload::NFLOG_KEY, &bytes);
     rig.engine.merge_some(now, records(), Source::FullState, usize::MAX);
 
     let known = rig.engine.nflog().get(&key).expect("kept").clone();

@@ -1,7 +1,8 @@
 //! Receiver tests are delivered like real notifications and leave no state behind.
 
+use campana_web::api::{IntegrationTestResult, ReceiverTest, ReceiverTestError};
+
 use super::*;
-use crate::api::{IntegrationTestResult, ReceiverTest, ReceiverTestError};
 
 fn test(rig: &mut Rig, receiver: &str) -> Result<Vec<IntegrationTestResult>, ReceiverTestError> {
     let labels = Labels::from_pairs([("severity", "page")]);

@@ -2,8 +2,9 @@
 
 use alloc::string::ToString as _;
 
+use campana_config::{join_extensions, settings::Capability};
+
 use super::*;
-use crate::{cli::Capability, config::join_extensions};
 
 const REAL: &str = include_str!("../../../testdata/events.jsonl");
 
@@ -48,7 +49,7 @@ fn recorded(rig: &Rig) -> String {
 }
 
 fn metrics(rig: &Rig) -> String {
-    let mut page = crate::metrics::Page::new();
+    let mut page = campana_snapshot::metrics::Page::new();
     rig.engine.view().metrics.collect(&mut page);
     let mut text = String::new();
     page.write_text(&[], &mut text);
@@ -163,7 +164,7 @@ fn a_silence_changed_in_place_is_recorded_as_an_update() {
     );
     assert!(update.starts_with(&head), "{update}");
     assert!(update.contains("\"comment\":\"<\\\"é\\u0001\u{2028}\""), "{update}");
-    rig.input(Input::request(CallId(3), Request::ExpireSilence(crate::silence::Id(id))));
+    rig.input(Input::request(CallId(3), Request::ExpireSilence(campana_model::silence::Id(id))));
     assert_eq!(recorded(&rig), events, "an expiry is not an update");
 }
 
@@ -177,7 +178,7 @@ fn a_failed_post_is_retried_and_then_dropped() {
     rig.until(1000);
     assert_eq!(rig.world.exchanges.len(), 3);
     assert_eq!(post(&rig).url.expose(), "http://h:1/e?k=1");
-    let has_user = |(name, value): &(Arc<str>, crate::client::Secret)| {
+    let has_user = |(name, value): &(Arc<str>, campana_client::Secret)| {
         (&**name, value.expose()) == ("Authorization", "Basic dTpw")
     };
     assert!(post(&rig).headers.iter().any(has_user));

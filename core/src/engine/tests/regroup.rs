@@ -1,9 +1,9 @@
 //! Reloads that affect many alerts run in batches, with the same result as in one step.
 
+use campana_snapshot::AlertFilter;
 use proptest::{prelude::*, test_runner::RngSeed};
 
 use super::*;
-use crate::view::AlertFilter;
 
 /// Grouping by alert name, by team, by all labels, and with an inhibition rule.
 const CONFIGS: [&str; 4] = [

@@ -1,7 +1,8 @@
 //! Incremental tasks run in batches, and inputs are handled in between.
 
+use campana_model::nflog;
+
 use super::{muting::silence, *};
-use crate::nflog;
 
 const NAMES: [&str; 7] = ["A", "B", "C", "D", "E", "F", "G"];
 

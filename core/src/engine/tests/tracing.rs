@@ -1,7 +1,8 @@
 //! Spans of requests, and their export to a collector.
 
+use campana_base::protobuf::{Reader, Value};
+
 use super::*;
-use crate::wire::protobuf::{Reader, Value};
 
 fn config(more: &str) -> String {
     format!(

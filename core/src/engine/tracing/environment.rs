@@ -7,11 +7,8 @@ use alloc::{
 };
 use core::time::Duration;
 
-use crate::{
-    client::{Environment, Secret},
-    config::raw::tracing::{Tracing, TracingHeader},
-    schema,
-};
+use campana_client::{Environment, Secret, schema};
+use campana_config::raw::tracing::{Tracing, TracingHeader};
 
 /// Looks up an exporter variable. The one for traces takes precedence over the general one.
 fn export<'a>(environment: &'a Environment, name: &str) -> Option<&'a str> {
@@ -24,7 +21,7 @@ fn export<'a>(environment: &'a Environment, name: &str) -> Option<&'a str> {
 fn pairs(text: &str) -> impl Iterator<Item = (String, String)> {
     text.split(',')
         .filter_map(|pair| pair.split_once('='))
-        .map(|(name, value)| (name.trim().to_string(), crate::client::url::decode(value.trim())))
+        .map(|(name, value)| (name.trim().to_string(), campana_client::url::decode(value.trim())))
 }
 
 /// Returns the settings, completed from the environment.

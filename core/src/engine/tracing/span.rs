@@ -1,28 +1,12 @@
 //! Spans and their OTLP encoding.
 
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
-use core::time::Duration;
 
-use crate::{
-    metrics::Build,
+use campana_base::{
+    protobuf::{write_bytes, write_message, write_number, write_set_fixed},
     time::Timestamp,
-    wire::protobuf::{write_bytes, write_message, write_number, write_set_fixed},
 };
-
-/// A client request that the server has responded to.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Served {
-    /// The HTTP method.
-    pub method: String,
-    /// The path without the route prefix, with placeholders for its variable segments.
-    pub route: String,
-    /// The status code of the response.
-    pub status: u16,
-    /// The duration of the request.
-    pub took: Duration,
-    /// The `traceparent` header, if the request had one.
-    pub parent: Option<String>,
-}
+use campana_config::build::Build;
 
 /// The span context that child spans need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,7 +97,7 @@ impl Span {
 
 /// Returns the host and port of a URL, the only parts that cannot contain a secret.
 pub(super) fn host(url: &str) -> &str {
-    campana_base::wire::url::authority(url)
+    campana_base::url::authority(url)
 }
 
 /// Writes an `ExportTraceServiceRequest`.

@@ -3,10 +3,8 @@
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use crate::{
-    client::{Exchange, HttpConfig, Secret, connection_plan::ConnectionPlan, grpc},
-    config::raw::tracing::Tracing,
-};
+use campana_client::{Exchange, HttpConfig, Secret, connection_plan::ConnectionPlan, grpc};
+use campana_config::raw::tracing::Tracing;
 
 /// The method of the collector's service.
 const METHOD: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";

@@ -11,20 +11,21 @@ use alloc::{
     vec::Vec,
 };
 
-use super::urls::{clean_urls, replace_urls};
-use crate::{
-    config::{Config, Selector, rewrite_selectors, shareable},
-    engine::group_mark,
+use campana_config::{Config, Selector, rewrite_selectors, shareable};
+use campana_dispatch::state::group_timer;
+use campana_integrations::data::quote_meta;
+use campana_labels::{Labels, Matcher, Matchers, Mode, Op, parse};
+use campana_model::nflog::{self, Value, hashes::sorted};
+use campana_storage::{
     history::{
         EventKind, RecordedHistory,
         detail::{Detail, MuteCause, Process, State},
     },
-    label::{Labels, Matcher, Matchers, Mode, Op, parse},
-    nflog::{self, Value, hashes::sorted},
-    notify::data::quote_meta,
     persist::GroupMark,
-    simulation::{ReplayError, past::read_recorded_config},
 };
+
+use super::urls::{clean_urls, replace_urls};
+use crate::simulation::{ReplayError, past::read_recorded_config};
 
 /// The hexadecimal digits of a hash in the data of a log entry.
 const HASH_DIGITS: usize = 16;
@@ -101,8 +102,10 @@ impl Aliases {
                 let new_labels = new_route.group_labels(&alias);
                 self.group_keys
                     .insert(old_route.group_key(&old_labels), new_route.group_key(&new_labels));
-                self.marks
-                    .insert(group_mark(old_route, &old_labels), group_mark(new_route, &new_labels));
+                self.marks.insert(
+                    group_timer::mark(old_route, &old_labels),
+                    group_timer::mark(new_route, &new_labels),
+                );
             }
         }
     }

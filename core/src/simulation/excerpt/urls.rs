@@ -2,9 +2,8 @@
 
 use alloc::{format, string::String};
 
-use campana_base::wire::url::{split_authority, split_userinfo};
-
-use crate::client::secret::MASK;
+use campana_base::url::{split_authority, split_userinfo};
+use campana_client::secret::MASK;
 
 /// Reduces each URL in a text to its scheme and host.
 pub(super) fn clean_urls(text: &str) -> String {

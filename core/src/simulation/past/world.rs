@@ -11,20 +11,23 @@ use alloc::{
 };
 use core::time::Duration;
 
+use campana_base::{
+    json::write_string,
+    time::{Instant, Now, Timestamp},
+};
+use campana_client::{Exchange, HttpResponse, Secret, secret::TemplateUrl};
+use campana_config::Config;
+use campana_integrations::{Kind, WebhookConfig};
+use campana_model::decision_log::IntegrationId;
+use campana_storage::history::script::Script;
+
 use crate::{
-    client::{Exchange, HttpResponse, Secret, secret::TemplateUrl},
-    config::Config,
-    decision_log::IntegrationId,
     engine::{Input, Output, Work, WorkResult},
-    history::script::Script,
-    notify::{Kind, WebhookConfig},
     simulation::{
         logging_kind, replace_integrations,
         run::{World, successful_result},
         unsendable::{self, Unsendable},
     },
-    time::{Instant, Now, Timestamp},
-    wire::json::write_string,
 };
 
 /// A receiver and one of its integrations, such as `webhook[0]`.

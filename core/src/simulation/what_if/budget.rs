@@ -3,11 +3,10 @@
 
 use alloc::{collections::BTreeSet, string::String, vec::Vec};
 
-use crate::{
-    config::Config,
-    history::{RecordedHistory, WHAT_IF_MEMORY_BYTES, script::Script},
-    simulation::{ReplayError, past::Replay},
-};
+use campana_config::Config;
+use campana_storage::history::{RecordedHistory, WHAT_IF_MEMORY_BYTES, script::Script};
+
+use crate::simulation::{ReplayError, past::Replay};
 
 /// Maximum estimated bytes of the groups under the what-if configuration. More fails the job.
 const WHAT_IF_STATE_BYTES_MAX: usize = 64 << 20;
@@ -43,7 +42,7 @@ impl Budget {
     /// Estimates the groups of a replay before it begins, since one turn can create all of them.
     pub(super) fn check_state(script: &Script, config: &Config) -> Result<(), ReplayError> {
         let integrations = |name: &str| config.receiver(name).map_or(0, |it| it.integrations.len());
-        let count = |route: &crate::route::Route| {
+        let count = |route: &campana_model::route::Route| {
             let extensions = config.extensions();
             let named = extensions.steps.named(&route.receiver).iter().chain([&route.receiver]);
             // A schedule notifies one of its people at a time.

@@ -12,23 +12,26 @@ use alloc::{
 };
 use core::{ops::Range, time::Duration};
 
-use crate::{
+use campana_base::time::{Stamp, Timestamp, duration::format_prometheus};
+use campana_config::{Config, split_extensions};
+use campana_labels::Labels;
+use campana_model::{
     alert::Alert,
-    config::{Config, split_extensions},
-    history::{
-        Step, TICK,
-        script::{Action, LONG, Script, Scripted},
-    },
-    label::Labels,
     nflog::Key,
     on_call::{
         Heartbeat,
         heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, IS_MISSING, NAME_LABEL},
     },
-    persist::RunLength,
-    simulation::{ReplayError, past::read_recorded_config},
-    time::{Stamp, Timestamp, duration::format_prometheus},
 };
+use campana_storage::{
+    history::{
+        Step, TICK,
+        script::{Action, LONG, Script, Scripted},
+    },
+    persist::RunLength,
+};
+
+use crate::simulation::{ReplayError, past::read_recorded_config};
 
 /// How the heartbeats of a candidate differ from the recorded ones.
 #[derive(Debug, Default)]

@@ -3,14 +3,13 @@
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 use core::time::Duration;
 
+use campana_base::time::duration::format_prometheus;
+use campana_config::Config;
+use campana_model::on_call::record::Id;
+use campana_storage::history::script::{Action, Script};
+
 use super::listed;
-use crate::{
-    config::Config,
-    history::script::{Action, Script},
-    on_call::record::Id,
-    simulation::tally::Tally,
-    time::duration::format_prometheus,
-};
+use crate::simulation::tally::Tally;
 
 /// Returns a note if people acknowledged alerts, since they might have reacted differently.
 pub(super) fn acknowledgements(script: &Script) -> Option<String> {

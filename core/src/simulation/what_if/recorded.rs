@@ -3,15 +3,14 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use crate::{
-    config::Config,
-    history::{
-        Gap, RecordedHistory, ReplayInput,
-        script::{Action, Script},
-    },
-    simulation::past::read_recorded_config,
-    time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
+use campana_base::time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis};
+use campana_config::Config;
+use campana_storage::history::{
+    Gap, RecordedHistory, ReplayInput,
+    script::{Action, Script},
 };
+
+use crate::simulation::past::read_recorded_config;
 
 /// The maximum number of gaps that are listed.
 const LISTED_MAX: usize = 10;

@@ -10,14 +10,12 @@ use alloc::{
     vec::Vec,
 };
 
+use campana_client::secret::MASK;
+use campana_config::{Config, SERVER_EXTENSIONS, access::Permission, split_extensions};
+use campana_storage::history::{EventKind, RecordedHistory};
+use campana_yaml::{Node, Out, Value};
+
 use super::listed;
-use crate::{
-    access::Permission,
-    client::secret::MASK,
-    config::{Config, SERVER_EXTENSIONS, split_extensions},
-    history::{EventKind, RecordedHistory},
-    yaml::{self, Node, Out, Value},
-};
 
 /// Returns the notes on the changed settings, and on those that cannot be compared.
 pub(super) fn notes(history: &RecordedHistory, candidate: &Config) -> Vec<String> {
@@ -90,7 +88,7 @@ fn is_evaluated(keys: &[&str]) -> bool {
 /// Parses the main file and the extensions of a joined text.
 fn documents(text: &str) -> [Option<Node>; 2] {
     let (main, extensions) = split_extensions(text);
-    [Some(main), extensions].map(|text| yaml::load(text?).ok()?)
+    [Some(main), extensions].map(|text| campana_yaml::load(text?).ok()?)
 }
 
 /// The recorded and the new value of a setting.

@@ -1,6 +1,7 @@
 //! Refuses a server on which the demo could notify anybody.
 
-use campana_core::{cli::Settings, config::built_in, engine::load_config, metrics::Build};
+use campana_config::{build::Build, built_in, settings::Settings};
+use campana_core::engine::load_config;
 
 use crate::{
     client::Client,

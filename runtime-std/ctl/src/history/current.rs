@@ -1,10 +1,8 @@
 //! What mutes the alerts of a query now. History has only the first cause that a flush found, and
 //! none before that flush, so the server is asked, as for the status on an alert's page.
 
-use campana_core::{
-    history::{HistoryFilter, MuteCause, MuteSource, RecordedHistory},
-    template::subject_of,
-};
+use campana_storage::history::{HistoryFilter, MuteCause, MuteSource, RecordedHistory};
+use campana_template::subject_of;
 use serde::Deserialize;
 
 use crate::{client::Client, model::AlertStatus, session::Session};

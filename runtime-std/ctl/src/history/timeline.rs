@@ -2,19 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use campana_base::text::export::for_terminal;
 use campana_core::{
-    history::HISTORY_WAIT,
-    history::{
-        Event, EventKind, Gap, GapCause, HistoryFilter, Lifecycle, MuteCause, MuteSource,
-        NotificationRecord, RecordedHistory, Resolution,
-        audit::{AuditRecord, Outcome},
-        on_call::{AcknowledgementEvent, AnyEvent},
-    },
     label::Severity,
+    time::{Stamp, Timestamp},
+};
+use campana_model::{
     on_call::{ManualEscalation, Override},
     silence::Silence,
-    time::{Stamp, Timestamp},
-    wire::text::export::for_terminal,
+};
+use campana_storage::history::{
+    Event, EventKind, Gap, GapCause, HISTORY_WAIT, HistoryFilter, Lifecycle, MuteCause, MuteSource,
+    NotificationRecord, RecordedHistory, Resolution,
+    audit::{AuditRecord, Outcome},
+    on_call::{AcknowledgementEvent, AnyEvent},
 };
 
 use super::{Entry, Mutes};
@@ -193,7 +194,6 @@ impl Timeline<'_> {
                 };
                 ("override", text)
             }
-            _ => ("unknown", String::new()),
         }
     }
 

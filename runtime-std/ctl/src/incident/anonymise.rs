@@ -2,11 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use campana_core::{
-    config::Config,
-    label::{Labels, Matcher, Matchers, Op},
-    notify::data::quote_meta,
-};
+use campana_config::Config;
+use campana_core::label::{Labels, Matcher, Matchers, Op};
+use campana_integrations::data::quote_meta;
 
 use super::{Incident, IncidentEvent, matchers};
 

@@ -1,10 +1,8 @@
 //! The configuration files of a generated test.
 
-use campana_core::{
-    config::{join_extensions, shareable, split_extensions},
-    wire::text::decode,
-    yaml::Out,
-};
+use campana_base::text::decode;
+use campana_config::{join_extensions, shareable, split_extensions};
+use campana_yaml::Out;
 
 use crate::{
     configuration::EXTENSIONS_FILE,

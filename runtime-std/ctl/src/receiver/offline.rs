@@ -10,19 +10,19 @@ use std::{
     time::Duration,
 };
 
+use campana_base::{
+    event::{Format, Level},
+    rng::Seed,
+};
+use campana_client::{HttpResponse, SendError};
+use campana_config::{Config, settings::Settings};
 use campana_core::{
-    api::{IntegrationTestResult, ReceiverTest},
-    cli::Settings,
-    client::{HttpResponse, SendError},
-    config::Config,
     engine::{
         Capability, Engine, Execute, Input, Output, Request, RequestResult, Response, Start, Work,
         WorkResult,
     },
-    event::{Format, Level},
     id::{CallId, SendId},
     label::Labels,
-    rng::Seed,
     simulation::{run::successful_result, simulation_settings},
 };
 use campana_host::{
@@ -33,6 +33,7 @@ use campana_host::{
     process,
     unwind::run_work,
 };
+use campana_web::api::{IntegrationTestResult, ReceiverTest};
 
 use crate::session::Failure;
 

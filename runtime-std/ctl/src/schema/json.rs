@@ -1,9 +1,7 @@
 //! Sections as a JSON Schema. Draft 7 is the version that most editors support.
 
-use campana_core::{
-    schema::{DeclaredKey, Fallback, Section},
-    yaml::Out,
-};
+use campana_client::schema::{DeclaredKey, Fallback, Section};
+use campana_yaml::Out;
 use serde_json::{Map, Value, json};
 
 use super::types::{self, Form, reachable};

@@ -1,6 +1,6 @@
 //! Sections as the page `docs/reference/configuration.md`.
 
-use campana_core::schema::{DeclaredKey, Fallback, Section};
+use campana_client::schema::{DeclaredKey, Fallback, Section};
 use serde_json::Value;
 
 use super::{

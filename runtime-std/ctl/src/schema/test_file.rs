@@ -1,6 +1,6 @@
 //! The files of `campanactl test`. The tests compare these keys with the simulator's reader.
 
-use campana_core::schema::{DeclaredKey, Section};
+use campana_client::schema::{DeclaredKey, Section};
 
 /// The top-level section of a test file.
 pub(super) const TEST_FILE: &str = "test_file";

@@ -2,17 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use campana_core::{
-    cli::Settings,
-    config::{self, Origin, raw},
-    engine,
-    engine::load_config,
-    label::Mode,
-    schema::{Context, DeclaredKey, Fallback, Section},
-    time::duration::format_prometheus,
-    yaml::{self, Cursor, Log, Problem},
-};
-use campana_sim::scenario::notation;
+use campana_client::schema::{Context, DeclaredKey, Fallback, Section};
+use campana_config::{Origin, raw, settings::Settings};
+use campana_core::{engine, engine::load_config, label::Mode, time::duration::format_prometheus};
+use campana_sim_world::scenario::notation;
+use campana_yaml::{Cursor, Log, Problem};
 use serde_json::{Value, json};
 
 use super::{
@@ -113,7 +107,7 @@ fn walk(
             let needed = match section.name {
                 "test_alert" => json!({"labels": {}}),
                 "test_reload" => json!({"extensions": {}}),
-                TEST_FILE => json!({"config": config::default_text()}),
+                TEST_FILE => json!({"config": campana_config::default_text()}),
                 _ => json!({}),
             };
             for (name, value) in needed.as_object().unwrap() {
@@ -137,7 +131,7 @@ fn errors(root: &str, document: &Value) -> Vec<String> {
     let problems: Vec<Problem> = match root {
         CONFIG_FILE => {
             // The log keeps unknown keys and wrong types even if a rule is broken afterwards.
-            let (node, log) = (yaml::load(&text).unwrap().unwrap(), Log::default());
+            let (node, log) = (campana_yaml::load(&text).unwrap().unwrap(), Log::default());
             raw::read(&Cursor::root(&node, &log), &Context::new(Mode::Fallback, "")).ok();
             log.into_inner()
         }
@@ -146,14 +140,18 @@ fn errors(root: &str, document: &Value) -> Vec<String> {
             read.err().unwrap_or_default()
         }
         EXTENSIONS_FILE => {
-            let text =
-                config::join_extensions(config::default_text().as_bytes(), "x", text.as_bytes());
+            let text = campana_config::join_extensions(
+                campana_config::default_text().as_bytes(),
+                "x",
+                text.as_bytes(),
+            );
             load_config(&text, &Settings::default()).map_or_else(|e| e.problems, |_| vec![])
         }
         "web_config" => {
-            config::web(text.as_bytes(), &origin).map_or_else(|e| e.problems, |_| vec![])
+            campana_config::web(text.as_bytes(), &origin).map_or_else(|e| e.problems, |_| vec![])
         }
-        _ => config::gossip_tls(text.as_bytes(), &origin).map_or_else(|e| e.problems, |_| vec![]),
+        _ => campana_config::gossip_tls(text.as_bytes(), &origin)
+            .map_or_else(|e| e.problems, |_| vec![]),
     };
     problems.into_iter().map(|problem| problem.text).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use campana_core::schema::Section;
+use campana_client::schema::Section;
 use serde_json::{Value, json};
 
 /// A named type.

@@ -2,17 +2,12 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use campana_base::{event::Event, rng::Seed};
+use campana_config::{Config, settings::Settings};
 use campana_core::{
-    alert::AlertBatch,
-    cli::Settings,
-    config::Config,
-    decision_log::DecisionKind,
     engine::{Input, Output, Request, Start},
-    event::Event,
     id::{CallId, RouteId},
     label::Labels,
-    nflog::SkipReason,
-    rng::Seed,
     simulation::{
         ForecastNotification, RecordingReceivers,
         run::{Run, World},
@@ -20,6 +15,7 @@ use campana_core::{
     },
     time::{Instant, Now, Stamp, Timestamp},
 };
+use campana_model::{alert::AlertBatch, decision_log::DecisionKind, nflog::SkipReason};
 
 /// The scenario of the simulated alert.
 pub(super) struct Plan {

@@ -8,7 +8,7 @@ use std::{
     time::Instant,
 };
 
-use campana_core::client::{SendError, egress::Egress};
+use campana_client::{SendError, egress::Egress};
 use rustix::{
     event::{PollFd, PollFlags, Timespec, poll},
     io::Errno,

@@ -6,15 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::{
-    client::{ConnectionSettings, Connections, leases::Leases, normalized::OVERDUE, to_send_error},
-    compress,
-    dial::{IDLE_SEND_AGE, IDLE_SENDS_MAX},
-    log::Log,
-    send_error::{self, connection, deadline_exceeded, invalid},
-    trust,
-};
-use campana_core::client::{
+use campana_client::{
     Exchange, HttpResponse, Redirects, SendError, connection_plan::ConnectionPlan, egress::Egress,
     http::TlsConfig, response::BodyCollector,
 };
@@ -22,6 +14,15 @@ use ureq::{
     Agent, AsSendBody, Body, Error,
     config::Config,
     http::{HeaderName, HeaderValue, Request, Response},
+};
+
+use crate::{
+    client::{ConnectionSettings, Connections, leases::Leases, normalized::OVERDUE, to_send_error},
+    compress,
+    dial::{IDLE_SEND_AGE, IDLE_SENDS_MAX},
+    log::Log,
+    send_error::{self, connection, deadline_exceeded, invalid},
+    trust,
 };
 
 /// Maximum agents, each with a connection pool: more than a configuration needs in practice. The

@@ -5,7 +5,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering::Relaxed},
 };
 
-use campana_core::client::connection_plan::PoolKey;
+use campana_client::connection_plan::PoolKey;
 
 /// Held by a connection; once revoked, the connection reports itself as closed.
 #[derive(Clone, Debug, Default)]

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::client::{
+use campana_client::{
     header::canonical,
     http1::{Ending, Normalizer},
 };

@@ -7,6 +7,13 @@ use std::{
     time::{Duration, Instant},
 };
 
+use campana_client::{
+    HttpResponse, SendError,
+    egress::Egress,
+    stream_protocol::{IoRequest, StreamProtocol},
+};
+use rustls::{ClientConnection, StreamOwned};
+
 use crate::{
     client::dialer,
     compress,
@@ -16,12 +23,6 @@ use crate::{
     send_error::{self, connection, deadline_exceeded, handshake, io_message},
     trust,
 };
-use campana_core::client::{
-    HttpResponse, SendError,
-    egress::Egress,
-    stream_protocol::{IoRequest, StreamProtocol},
-};
-use rustls::{ClientConnection, StreamOwned};
 
 /// Bytes of a server's replies that are read at once; most replies are shorter.
 const READ_BYTES: usize = 2048;

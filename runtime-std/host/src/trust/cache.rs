@@ -3,7 +3,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use campana_core::event::Event;
+use campana_base::event::Event;
 
 use super::report::Report;
 

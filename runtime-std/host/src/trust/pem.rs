@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use campana_core::client::{SecretSource, http::TextSource};
+use campana_client::{SecretSource, http::TextSource};
 use rustls::{
     crypto::aws_lc_rs::sign::any_supported_type,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},

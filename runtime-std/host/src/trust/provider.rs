@@ -4,7 +4,7 @@ use aws_lc_rs::{
     agreement::{self, ECDH_P521, EphemeralPrivateKey, PublicKey, UnparsedPublicKey},
     rand::SystemRandom,
 };
-use campana_core::config::ServerTls;
+use campana_config::ServerTls;
 use rustls::{
     Error, NamedGroup, PeerMisbehaved,
     crypto::{ActiveKeyExchange, CryptoProvider, SharedSecret, SupportedKxGroup},

@@ -1,6 +1,6 @@
 //! The callback through which TLS file problems reach the log.
 
-use campana_core::event::Event;
+use campana_base::event::Event;
 
 /// Logs that a changed file cannot be used.
 pub type Report<'a> = &'a dyn Fn(&Event);

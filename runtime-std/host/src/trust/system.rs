@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::event::Event;
+use campana_base::event::Event;
 use rustls::pki_types::CertificateDer;
 
 use super::{pem::Pem, report::Report, roots::Roots};

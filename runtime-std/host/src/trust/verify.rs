@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use campana_core::config::ServerTls;
+use campana_config::ServerTls;
 use rustls::{
     DigitallySignedStruct, DistinguishedName, Error, SignatureScheme,
     client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use campana_sim::SimRng;
+use campana_sim_world::SimRng;
 
 use super::{Allowance, Findings, deadline::Path, delivery::expect_shown};
 use crate::{

@@ -3,7 +3,7 @@
 //!
 //! Tests pin seeds of this profile, so the order of its random draws must not change.
 
-use campana_sim::SimRng;
+use campana_sim_world::SimRng;
 
 use crate::schedule::{
     Alert, Config, Cut, Ending, Fault, Layout, Outage, OutageKind, Partition, Response, Role,

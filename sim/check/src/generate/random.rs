@@ -2,7 +2,7 @@
 //!
 //! Each run draws its own subset of features and faults, so that some runs have one and others all.
 
-use campana_sim::SimRng;
+use campana_sim_world::SimRng;
 
 use super::{Bounds, FaultKind, default_settings};
 use crate::schedule::{Config, Layout, Role, Schedule, Span, Webhook};

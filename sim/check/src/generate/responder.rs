@@ -1,6 +1,6 @@
 //! Adds a receiver that people page by hand.
 
-use campana_sim::SimRng;
+use campana_sim_world::SimRng;
 
 use crate::schedule::{Escalation, Role, Rota, Schedule, Selector, Webhook};
 

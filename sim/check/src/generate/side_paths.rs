@@ -5,7 +5,7 @@
 
 mod setups;
 
-use campana_sim::SimRng;
+use campana_sim_world::SimRng;
 
 use super::{Bounds, FaultKind};
 use crate::{

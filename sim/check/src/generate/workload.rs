@@ -5,7 +5,7 @@
 
 mod setup;
 
-use campana_sim::{Clock, Fleet, Notification, SimRng};
+use campana_sim_world::{Clock, Fleet, Notification, SimRng};
 
 use self::setup::Extensions;
 pub use self::setup::Setup;
@@ -265,5 +265,5 @@ pub fn accepted(fleet: &Fleet) -> Vec<Accepted> {
 pub fn history(fleet: &mut Fleet, number: usize) -> Result<Vec<(String, Vec<u8>)>, String> {
     let host = fleet.host(number);
     let response = fleet.world.request(host, "GET", "/api/v2/history/files?since=7d", b"")?;
-    Ok(campana_core::history::bundle::unpack(&response.body)?)
+    Ok(campana_storage::history::bundle::unpack(&response.body)?)
 }

@@ -10,12 +10,12 @@ use std::{
     time::Duration,
 };
 
+use campana_base::rng::{Rng, Seed, Stream};
 use campana_core::{
-    cluster::{Cluster, Effect, Settings, StreamCommand, StreamEvent},
     id::StreamId,
-    rng::{Rng, Seed, Stream},
     time::{Instant, Now, Timestamp},
 };
+use campana_gossip::{Cluster, Effect, Settings, StreamCommand, StreamEvent};
 
 /// Packets that wait at a member that does not read; the kernel drops more. Linux gives a socket
 /// 208 KiB by default and counts 768 bytes for a small packet.

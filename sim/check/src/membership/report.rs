@@ -328,7 +328,7 @@ impl Errors {
 
 const HEAD: &str = "# Membership: measured against SWIM and Lifeguard
 
-Written by `cargo run --release -p campana-sim-check -- membership{options} --write`.
+Written by `cargo run --release -p campana-sim -- membership{options} --write`.
 All tables are deterministic. Members use Alertmanager's defaults: one probe per second, a
 500 ms probe timeout, three indirect probes, and gossip to three members every 200 ms. One-way latency
 is 0.2 to 2 ms. *SWIM* is the same code without Lifeguard: no health score, nacks or buddy system, and

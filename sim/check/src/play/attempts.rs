@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use campana_sim::{Fate, Notification, Receivers, Request, START};
+use campana_sim_world::{Fate, Notification, Receivers, Request, START};
 use serde_json::Value;
 
 use crate::schedule::{Attempt, Layout, Medium, NEW_PATH, Schedule};

@@ -1,7 +1,8 @@
 //! Collects the replies that the members of a run have read.
 
-use campana_core::{event::Event, label::Labels};
-use campana_sim::Fleet;
+use campana_base::event::Event;
+use campana_core::label::Labels;
+use campana_sim_world::Fleet;
 
 use crate::{
     run::Reply,

@@ -1,7 +1,8 @@
 //! The API requests of a schedule. None waits for its response, so a slow disk delays no event.
 
-use campana_core::{api::Response, label::Labels};
-use campana_sim::{Fleet, HostId, START, Submitted, World, fleet::has_taken_alerts};
+use campana_core::label::Labels;
+use campana_sim_world::{Fleet, HostId, START, Submitted, World, fleet::has_taken_alerts};
+use campana_web::api::Response;
 use serde_json::{Value, json};
 
 use crate::{

@@ -1,6 +1,6 @@
 //! The alerts of a schedule, and the requests of senders and users.
 
-use campana_sim::script::HEARTBEAT_GROUP;
+use campana_sim_world::script::HEARTBEAT_GROUP;
 use serde::{Deserialize, Serialize};
 
 use super::Span;

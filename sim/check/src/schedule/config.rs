@@ -1,6 +1,6 @@
 //! The flags and the configuration files of a schedule.
 
-use campana_sim::{chat_settings, phone_settings};
+use campana_sim_world::{chat_settings, phone_settings};
 use serde::{Deserialize, Serialize};
 
 use super::{BEGINS_AT, Medium, NEW_PATH, Role, Rota, Schedule, Selector, Span, Webhook};
@@ -47,7 +47,7 @@ pub struct Settings {
     pub start_delay: f64,
     /// `--dispatch.warm-up`, which only campana has.
     pub warm_up: f64,
-    /// See [`HostSpec::batch_size`](campana_sim::HostSpec::batch_size).
+    /// See [`HostSpec::batch_size`](campana_sim_world::HostSpec::batch_size).
     pub batch_size: Option<usize>,
     /// Whether the members record history.
     pub keeps_history: bool,

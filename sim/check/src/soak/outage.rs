@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use campana_core::label::Labels;
-use campana_sim::{Behaviour, Installation};
+use campana_sim_world::{Behaviour, Installation};
 
 /// The time between two waves of alerts. Each fires until after the next has begun, so the group
 /// that they share never ends.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_core::{label::Labels, time::Timestamp};
-use campana_sim::{Behaviour, HostId, Installation, Notification, chat_settings};
+use campana_sim_world::{Behaviour, HostId, Installation, Notification, chat_settings};
 
 /// The time between two posts of an alert.
 const ROUND: Duration = Duration::from_mins(10);

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fs};
 
-use campana_sim_check::check::Harm;
+use campana_sim::check::Harm;
 
 use super::{checked_profiles, command};
 

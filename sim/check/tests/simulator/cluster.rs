@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use campana_core::nflog::codec;
-use campana_sim::{
+use campana_model::nflog::codec;
+use campana_sim_world::{
     Behaviour, Fleet, HostSpec, Notification,
     fleet::{PAGER, config},
 };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use campana_sim::{Fleet, HostSpec, SimRng};
+use campana_sim_world::{Fleet, HostSpec, SimRng};
 
 const CONFIG: &str = "
 route: {receiver: pager, group_by: [alertname], group_wait: 2s, group_interval: 5s}

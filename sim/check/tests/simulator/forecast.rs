@@ -3,10 +3,11 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use crate::seeds::for_each_seed;
 use campana_core::time::{Instant, rfc3339};
-use campana_sim::{Behaviour, Fleet, HostSpec, Notification, SimRng};
+use campana_sim_world::{Behaviour, Fleet, HostSpec, Notification, SimRng};
 use serde_json::{Value, json};
+
+use crate::seeds::for_each_seed;
 
 /// The webhooks, by receiver and integration. The last one has outages.
 const HOOKS: [(&str, &str, &str); 3] =
@@ -319,7 +320,7 @@ fn a_silence_that_would_be_refused_has_no_forecast() {
 #[test]
 fn a_notification_that_is_being_retried_is_not_shown_as_delivered() {
     let mut server = Server::new(1);
-    let config = campana_sim::fleet::config("1s", "5m", "4h");
+    let config = campana_sim_world::fleet::config("1s", "5m", "4h");
     server.fleet = Fleet::standalone(1, HostSpec::new(&config)).expect("it starts");
     server.fleet.world.receivers_mut().set_behaviour("pager", responds(503));
     server.post(&json!({"alertname": "A"}), 300.0);
@@ -343,7 +344,7 @@ fn a_notification_that_is_being_retried_is_not_shown_as_delivered() {
 
 #[test]
 fn a_forecast_says_whether_it_was_cut_short() {
-    let config = campana_sim::fleet::config("1s", "5m", "4h");
+    let config = campana_sim_world::fleet::config("1s", "5m", "4h");
     let mut server = Server::new(1);
     server.fleet = Fleet::standalone(1, HostSpec::new(&config)).expect("it starts");
     for n in 0..60 {

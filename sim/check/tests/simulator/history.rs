@@ -5,21 +5,21 @@ mod on_call;
 
 use std::collections::BTreeSet;
 
-use crate::seeds::for_each_seed;
+use campana_config::settings::Settings;
 use campana_core::{
-    cli::Settings,
-    history::{EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, bundle},
-    simulation::compare::REPLAY_TOLERANCE,
     simulation::{
-        compare::verify,
+        compare::{REPLAY_TOLERANCE, verify},
         excerpt::excerpt,
         past::{Repeated, load_routing, repeat},
         what_if::{Candidate, Job, Period},
     },
     time::Timestamp,
 };
-use campana_sim::{Fleet, SimRng};
-use campana_sim_check::workload::{Accepted, Faults, HOOKS, Setup, Workload, accepted, history};
+use campana_sim_world::{Fleet, SimRng};
+use campana_sim::workload::{Accepted, Faults, HOOKS, Setup, Workload, accepted, history};
+use campana_storage::history::{EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, bundle};
+
+use crate::seeds::for_each_seed;
 
 /// The maximum round-trip time of a request, in microseconds.
 const LATENCY: i64 = 100_000;

@@ -1,6 +1,6 @@
 //! The checker reports a page that has reached nobody, in falsified runs.
 
-use campana_sim_check::{
+use campana_sim::{
     check::{Harm, check},
     generate::empty,
     play::play,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use campana_sim::{Behaviour, HostSpec, World};
+use campana_sim_world::{Behaviour, HostSpec, World};
 
 const CONFIG: &str = "
 route: {receiver: mail, group_wait: 1s, group_interval: 30s}

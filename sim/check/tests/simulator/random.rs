@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use campana_sim_check::{
+use campana_sim::{
     check::check,
     generate::{Bounds, Profile, empty, generate, generate_within, grid},
     play::play,
@@ -63,7 +63,7 @@ fn every_profile_is_deterministic() {
 fn plain_settings_are_the_defaults() {
     let bounds = Bounds { members: Some(2), has_default_flags: true, ..Bounds::default() };
     let Schedule { settings, flags, .. } = generate_within(Profile::Swarm, 5, &bounds);
-    let options = campana_core::cli::Settings::default();
+    let options = campana_config::settings::Settings::default();
     assert_eq!(settings.peer_timeout, options.cluster().peer_timeout.as_secs_f64());
     assert_eq!(settings.warm_up, options.dispatch_warm_up().as_secs_f64());
     assert_eq!(flags, [""; 0]);

@@ -39,7 +39,7 @@ mod single_posts;
 use std::time::Duration;
 
 use campana_core::time::Instant;
-use campana_sim::{Behaviour, Fleet, HostSpec, Notification};
+use campana_sim_world::{Behaviour, Fleet, HostSpec, Notification};
 use serde_json::{Value, json};
 
 const HOUR: f64 = 3600.0;

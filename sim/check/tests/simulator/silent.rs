@@ -4,7 +4,7 @@
 use std::{fmt::Write as _, ops::RangeInclusive, time::Duration};
 
 use campana_core::time::Instant;
-use campana_sim::{
+use campana_sim_world::{
     Behaviour, Fleet, HostSpec, Notification, Sender,
     fleet::{PAGER, config},
 };

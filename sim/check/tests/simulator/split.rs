@@ -1,7 +1,7 @@
 //! Alerts of a large organisation, sharded over clusters by a label (docs/LIMITS.md). Each is
 //! notified once by its own cluster, and the loss of one cluster affects no other.
 
-use campana_sim::{
+use campana_sim_world::{
     Fleet,
     fleet::{PAGER, config},
 };

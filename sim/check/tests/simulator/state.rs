@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use campana_sim::{
+use campana_sim_world::{
     Fleet, HostSpec,
     fleet::{PAGER, config},
 };

@@ -3,7 +3,7 @@
 
 use std::{fs, path::Path, sync::Mutex, thread};
 
-use campana_sim_check::{
+use campana_sim::{
     check::check,
     parallel::{attempt, for_each},
     play::play,

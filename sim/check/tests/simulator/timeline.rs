@@ -14,7 +14,7 @@ fn output(arguments: &str) -> String {
 #[test]
 fn the_command_of_the_readme_shows_each_fault_and_explains_the_duplicate() {
     let readme = fs::read_to_string(format!("{ROOT}/README.md")).expect("a file");
-    let command = readme.lines().find_map(|it| it.split_once("-p campana-sim-check -- "));
+    let command = readme.lines().find_map(|it| it.split_once("-p campana-sim -- "));
     let text = output(command.expect("the README has the command").1);
     let (timeline, verdict) = text.split_once("trace ").expect("a last line");
     // A timer that is not the default would add a line.

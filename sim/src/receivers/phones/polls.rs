@@ -1,6 +1,6 @@
 //! The responses of the phones' services to polls and cancellations.
 
-use campana_core::client::Exchange;
+use campana_client::Exchange;
 use serde_json::{Value, json};
 
 use super::{Phones, is_scheduled, parameter};

@@ -2,12 +2,9 @@
 
 use std::sync::Arc;
 
-use campana_core::{
-    cli::Settings,
-    config::{ConfigError, join_extensions},
-    engine::load_config,
-    yaml::{Cursor, Node, Out, Value},
-};
+use campana_config::{ConfigError, join_extensions, settings::Settings};
+use campana_core::engine::load_config;
+use campana_yaml::{Cursor, Node, Out, Value};
 
 use super::{Reader, fields, inline::Inline};
 use crate::scenario::Setup;

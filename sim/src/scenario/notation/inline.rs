@@ -1,6 +1,6 @@
 //! Locates the errors of an inline configuration in the test file that contains it.
 
-use campana_core::yaml::{self, Cursor, Node, Problem, Value};
+use campana_yaml::{Cursor, Node, Problem, Value};
 
 /// Precedes the line number that the error for a repeated key names.
 const EARLIER_LINE: &str = "; it is on line ";
@@ -62,7 +62,7 @@ impl Origins {
     /// Pairs the nodes of a map with those of the text that was generated from it.
     fn of_map(written: &Node, loaded: &str) -> Self {
         let mut origins = Self(Vec::new());
-        if let Ok(Some(loaded)) = yaml::load(loaded) {
+        if let Ok(Some(loaded)) = campana_yaml::load(loaded) {
             origins.add_nodes(&loaded, written);
         }
         origins

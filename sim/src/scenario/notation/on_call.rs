@@ -2,12 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use campana_core::{
-    label::Labels,
-    on_call::{Heartbeat, OverrideError},
-    time::Timestamp,
-    yaml::{Cursor, Value},
-};
+use campana_core::{label::Labels, time::Timestamp};
+use campana_model::on_call::{Heartbeat, OverrideError};
+use campana_yaml::{Cursor, Value};
 
 use super::{check_receivers, fields, matchers, moment, pairs, span, texts};
 use crate::scenario::{

@@ -7,11 +7,11 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    cluster::{Cluster, Effect, Settings, StreamCommand, StreamEvent},
-    rng::{Rng, Seed, Stream},
-    time::{Instant, Now},
-    wire::memberlist::{Alive, Message, VSN, decode_packet, encode_message, packets},
+use campana_base::rng::{Rng, Seed, Stream};
+use campana_core::time::{Instant, Now};
+use campana_gossip::{
+    Cluster, Effect, Settings, StreamCommand, StreamEvent,
+    memberlist::{Alive, Message, VSN, decode_packet, encode_message, packets},
 };
 
 use crate::load::START;

@@ -5,14 +5,13 @@ mod shape;
 use std::{hint::black_box, mem::take, ops::Range, time::Duration};
 
 use campana_core::{
-    alert::AlertBatch,
     engine::{Input, Request},
     id::CallId,
     label::{Matcher, Matchers, Op},
-    on_call::AcknowledgementDraft,
-    persist::{CHECKPOINT_FILE, DataFile, Saved, recover},
     time::Stamp,
 };
+use campana_model::{alert::AlertBatch, on_call::AcknowledgementDraft};
+use campana_storage::persist::{CHECKPOINT_FILE, DataFile, Saved, recover};
 
 pub use self::shape::Shape;
 use super::{LargeNode, Meter, POST, Worker};

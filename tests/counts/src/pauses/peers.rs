@@ -8,11 +8,11 @@ use std::{
 };
 
 use campana_core::{
-    cluster::{StreamCommand, StreamEvent},
     engine::{Input, Output},
     id::StreamId,
     time::Instant,
 };
+use campana_gossip::{StreamCommand, StreamEvent};
 
 use super::{LargeNode, Meter, Size, Worker};
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use campana_core::{label::Labels, time::Timestamp};
-use campana_sim::{Behaviour, HostId, Installation};
+use campana_sim_world::{Behaviour, HostId, Installation};
 
 /// Alerts per post. The number of posts exposes work per post that grows with the group, so 640
 /// alerts stand for 5,120 in Prometheus's batches of 64.

@@ -2,10 +2,8 @@
 
 use std::{fs, net::TcpListener, path::Path, thread, time::Duration};
 
-use campana_core::{
-    config::default_text,
-    time::{Timestamp, rfc3339::parse_api},
-};
+use campana_config::default_text;
+use campana_core::time::{Timestamp, rfc3339::parse_api};
 use campana_tests::{
     drivers::{Launcher, Output, Program, built_program, tool},
     mock,

@@ -3,7 +3,8 @@
 
 use std::{fs, net::Ipv4Addr, path::Path};
 
-use campana_core::{cli::Settings, config::join_extensions, engine::load_config};
+use campana_config::{join_extensions, settings::Settings};
+use campana_core::engine::load_config;
 use campana_tests::{
     drivers::{Ctl, Launcher, ctl},
     mock::{Received, Server, Tls, response},

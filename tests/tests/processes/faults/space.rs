@@ -3,13 +3,15 @@
 use std::borrow::Cow;
 
 use campana_core::{
-    alert::{Alert, Store},
-    history,
     label::Labels,
-    persist::{Journal, Record, Saved, Sync, Urgency},
     time::{self, Stamp},
 };
 use campana_host::clock;
+use campana_model::alert::{Alert, Store};
+use campana_storage::{
+    history,
+    persist::{Journal, Record, Saved, Sync, Urgency},
+};
 
 use super::*;
 

@@ -2,8 +2,8 @@
 
 use std::{fs, time::Duration};
 
+use campana_config::join_extensions;
 use campana_core::{
-    config::join_extensions,
     label::Labels,
     time::{Timestamp, rfc3339::utc_millis},
 };

@@ -10,12 +10,12 @@ use std::{
 };
 
 use campana_core::{
-    alert::Alert,
     engine::HISTORY_FILE_BYTES,
-    history::{Lifecycle, NotificationFields, Writer, bundle, file_name, header},
     label::Labels,
     time::{Stamp, Timestamp},
 };
+use campana_model::alert::Alert;
+use campana_storage::history::{Lifecycle, NotificationFields, Writer, bundle, file_name, header};
 use campana_tests::{
     drivers::{Launcher, Program, built_program},
     http,

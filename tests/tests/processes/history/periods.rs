@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use campana_core::{
-    history::file_name,
-    time::{Timestamp, rfc3339::utc_millis},
-};
+use campana_core::time::{Timestamp, rfc3339::utc_millis};
+use campana_storage::history::file_name;
 use serde_json::json;
 
 use super::{ctl, json_of, recording::Recording};

@@ -8,19 +8,19 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
+use campana_base::rng::Seed;
+use campana_config::{Config, settings::Settings};
 use campana_core::{
-    alert::AlertBatch,
-    cli::Settings,
-    config::Config,
     engine::{Input, Request, Start, load_config},
-    history::{RecordedHistory, file_name, identify_file},
     id::CallId,
     label::{Labels, Matchers, Mode, parse},
-    persist::Saved,
-    rng::Seed,
-    silence::Draft,
     simulation::{run::Run, with_logging_integrations},
     time::{Instant, Now, Stamp, Timestamp},
+};
+use campana_model::{alert::AlertBatch, silence::Draft};
+use campana_storage::{
+    history::{RecordedHistory, file_name, identify_file},
+    persist::Saved,
 };
 use tempfile::TempDir;
 

@@ -2,11 +2,10 @@
 
 use std::{collections::BTreeSet, fs};
 
+use campana_client::schema::{DeclaredKey, Fallback, Section};
+use campana_config::{Config, join_extensions, sections, settings::Settings};
 use campana_core::{
-    cli::Settings,
-    config::{Config, join_extensions, sections},
     engine::load_config,
-    schema::{DeclaredKey, Fallback, Section},
     simulation::what_if::{Candidate, Job, Period},
     time::Timestamp,
 };

@@ -2,7 +2,9 @@
 
 use std::{fs, path::Path};
 
-use campana_core::{cli::Settings, engine::load_config, notify::integration::LISTS};
+use campana_config::settings::Settings;
+use campana_core::engine::load_config;
+use campana_integrations::integration::LISTS;
 use serde_json::{Value, json};
 
 use super::{DOWN, Output, afternoon, ctl, recording::Recording};

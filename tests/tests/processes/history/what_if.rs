@@ -7,8 +7,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use campana_config::settings::Settings;
 use campana_core::{
-    cli::Settings,
     engine::load_config,
     simulation::what_if::{Candidate, Job, Period},
     time::Timestamp,

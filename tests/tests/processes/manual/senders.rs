@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, fs, path::Path, process::Command};
 
-use campana_core::yaml::{self, Node};
 use campana_tests::drivers::{Launcher, Output, Program, built_program};
+use campana_yaml::Node;
 
 /// Returns the code block in a language that contains `text`.
 fn block(language: &str, text: &str) -> String {
@@ -31,7 +31,8 @@ fn firing(server: &Program, labels: &[&str]) -> BTreeSet<String> {
 /// Follows keys through YAML maps, and through the first item of each list.
 fn find<'a>(node: &'a Node, keys: &[&str]) -> Option<&'a Node> {
     keys.iter().try_fold(node, |node, name| {
-        let map = if let yaml::Value::List(items) = &node.value { items.first()? } else { node };
+        let map =
+            if let campana_yaml::Value::List(items) = &node.value { items.first()? } else { node };
         map.entries().iter().find(|(key, _)| key.text() == Some(*name)).map(|(_, value)| value)
     })
 }
@@ -44,10 +45,11 @@ fn text<'a>(node: &'a Node, keys: &[&str]) -> Option<&'a str> {
 fn each_endpoint_of_gatus_has_its_own_alert() {
     let directory = campana_tests::tempdir();
     let server = start(directory.path(), &block("yaml", "name: gatus"));
-    let gatus = yaml::load(&block("yaml", "alerting:")).expect("YAML").expect("a document");
+    let gatus = campana_yaml::load(&block("yaml", "alerting:")).expect("YAML").expect("a document");
     let provider = find(&gatus, &["alerting", "custom"]).expect("a provider");
     assert_eq!(text(provider, &["default-alert", "send-on-resolved"]), Some("true"));
-    let yaml::Value::List(endpoints) = &find(&gatus, &["endpoints"]).expect("endpoints").value
+    let campana_yaml::Value::List(endpoints) =
+        &find(&gatus, &["endpoints"]).expect("endpoints").value
     else {
         panic!("the endpoints are not a list")
     };

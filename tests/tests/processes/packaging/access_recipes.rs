@@ -8,11 +8,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::yaml::{self, Node};
 use campana_tests::{
     drivers::{Ctl, Launcher, Program, built_program, start_prometheus},
     http::{self, Response},
 };
+use campana_yaml::Node;
 use serde_json::{Value, json};
 
 use super::{OPERATORS, field, launcher_in, packaging};
@@ -36,11 +36,11 @@ fn blocks<const N: usize>(heading: &str, root: &Path) -> [String; N] {
 fn lookup(text: &str, path: &str) -> String {
     fn first(node: &Node) -> &Node {
         match &node.value {
-            yaml::Value::List(items) => &items[0],
+            campana_yaml::Value::List(items) => &items[0],
             _ => node,
         }
     }
-    let root = yaml::load(text).expect("YAML").expect("a document");
+    let root = campana_yaml::load(text).expect("YAML").expect("a document");
     path.split('.').fold(&root, |node, key| first(field(node, key))).text().expect("a text").into()
 }
 

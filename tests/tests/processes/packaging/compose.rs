@@ -2,8 +2,8 @@
 
 use std::{fs, thread, time::Duration};
 
-use campana_core::yaml::{self, Node, Value};
 use campana_tests::drivers::{Launcher, built_program, start_prometheus};
+use campana_yaml::{Node, Value};
 
 use super::{field, packaging};
 
@@ -15,7 +15,7 @@ fn prometheus_scrapes_campana_and_sends_it_alerts() {
     let campana = Launcher::new(&built_program("campana"), root).start();
     let read =
         |name: &str| fs::read_to_string(packaging().join("examples").join(name)).expect(name);
-    let compose = yaml::load(&read("compose.yml")).expect("YAML").expect("a document");
+    let compose = campana_yaml::load(&read("compose.yml")).expect("YAML").expect("a document");
     let volumes = field(field(field(&compose, "services"), "prometheus"), "volumes");
     let Value::List(volumes) = &volumes.value else { panic!("volumes are a list") };
     for volume in volumes.iter().filter_map(Node::text) {

@@ -1,6 +1,9 @@
 //! `docs/reference/flags.md`, from the server's flag table.
 
-use campana_core::cli::{FEATURES, Flag, Kind, server_flags};
+use campana_config::{
+    cli::{Flag, Kind},
+    settings::{FEATURES, server_flags},
+};
 
 use super::{check_page, row};
 

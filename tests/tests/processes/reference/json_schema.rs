@@ -6,13 +6,10 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    config::{self, LoadOptions, Origin},
-    label::Mode,
-    schema::Any,
-    yaml,
-};
-use campana_sim::scenario::notation;
+use campana_client::schema::Any;
+use campana_config::{LoadOptions, Origin};
+use campana_core::label::Mode;
+use campana_sim_world::scenario::notation;
 use campana_tests::drivers::{Output, ctl, python};
 use serde_json::{Value, json};
 
@@ -107,13 +104,13 @@ impl Sample {
         let origin = Origin { file: &self.name, directory: "" };
         [Mode::Fallback, Mode::Classic, Mode::Utf8].into_iter().any(|mode| {
             let rules = LoadOptions { mode, retention: Duration::from_secs(120 * 3600) };
-            config::load(self.text.as_bytes(), &origin, &rules).is_ok()
+            campana_config::load(self.text.as_bytes(), &origin, &rules).is_ok()
         })
     }
 
     /// A configuration that is not inline is unknown here, and so are its receivers.
     fn is_valid_test_file(&self) -> bool {
-        let default = config::default_text();
+        let default = campana_config::default_text();
         let config = (!self.text.contains("config:")).then_some(default);
         let read = notation::read(&self.text, config, &mut |_| Ok(default.to_owned()));
         read.err().iter().flatten().all(|problem| problem.text.starts_with("unknown receiver"))
@@ -121,7 +118,7 @@ impl Sample {
 
     fn to_json(&self) -> Value {
         let text = self.text.trim_start_matches('\u{feff}');
-        let node = yaml::load(text).expect("it is YAML").expect("it is not empty");
+        let node = campana_yaml::load(text).expect("it is YAML").expect("it is not empty");
         let mut value = Any::of(&node);
         make_finite(&mut value);
         value.to_json().unwrap_or_else(|error| panic!("{}: {error}", self.name))

@@ -9,13 +9,13 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    cluster::{ClockOffset, Oversized, Stats, Status, TlsStats},
+use campana_config::settings::MetricLabels;
+use campana_gossip::{ClockOffset, Oversized, Stats, Status, TlsStats};
+use campana_snapshot::{
+    ClusterView,
     metrics::{
-        AlertStates, Counter, Detail, Gossip, Metrics, Process, Recorder, Suppressed, Traffic,
-        scrape,
+        AlertStates, Counter, Gossip, Metrics, Process, Recorder, Suppressed, Traffic, scrape,
     },
-    view::ClusterView,
 };
 use campana_tests::{
     drivers::{Launcher, built_program},
@@ -53,8 +53,8 @@ struct Family {
 #[test]
 fn the_metrics_page_is_current() {
     let server = scrape_server();
-    let plain = parse(&(scrape_samples(Detail::default()) + &server));
-    let detail = Detail { alert_names: true, receiver_names: true, group_keys: true };
+    let plain = parse(&(scrape_samples(MetricLabels::default()) + &server));
+    let detail = MetricLabels { alert_names: true, receiver_names: true, group_keys: true };
     let detailed = parse(&(scrape_samples(detail) + &server));
 
     let mut declared = BTreeSet::new();
@@ -105,7 +105,7 @@ fn scrape_server() -> String {
 }
 
 /// Returns a scrape in which every metric that needs some event or feature has a series.
-fn scrape_samples(detail: Detail) -> String {
+fn scrape_samples(detail: MetricLabels) -> String {
     let name: Arc<str> = "x".into();
     let mut recorder = Recorder::default();
     recorder.record_event("x", &name, Ok(1));

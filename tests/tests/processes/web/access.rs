@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use campana_core::config::join_extensions;
+use campana_config::join_extensions;
 use campana_tests::{
     drivers::{Ctl, Output, Program, built_program, ctl, tool},
     http::{self, Response},

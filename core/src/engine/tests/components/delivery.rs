@@ -8,30 +8,35 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{at, drain, log, post, silence, state};
-use crate::{
-    cli::Settings,
-    client::{Exchange, HttpResponse},
-    delivery::{Deliveries, Effect, End, Finished},
-    engine::{
-        Output,
-        context::Context,
-        dispatcher::{self, Dispatcher},
-        effects::Effects,
-        notification_log::NotificationLog,
-        notifier::{Notifier, Report, Wait},
-        observation::{Observation, ObserverContext},
-        observers::Observers,
-        state::State,
-        storage::Storage,
-    },
+use campana_base::{
     event::{Event, Level},
-    health,
     id::SendId,
-    nflog::{Decision, Key, Reason, SkipReason},
-    persist::Saved,
     rng::{Rng, Seed, Stream},
     time::{Instant, Now},
+};
+use campana_client::{Exchange, HttpResponse};
+use campana_config::settings::Settings;
+use campana_dispatch::{
+    context::Context,
+    delivery::{Deliveries, Effect, End, Finished},
+    dispatcher::{self, Dispatcher},
+    notification_log::NotificationLog,
+    notifier::{Notifier, Report, Wait},
+    state::State,
+};
+use campana_model::{
+    health,
+    nflog::{Decision, Key, Reason, SkipReason},
+};
+use campana_storage::persist::Saved;
+
+use super::{at, drain, log, post, silence, state};
+use crate::engine::{
+    Output,
+    effects::Effects,
+    observation::{Observation, ObserverContext},
+    observers::Observers,
+    storage::Storage,
 };
 
 /// One alert in one group, whose ticks are at 2 seconds and then every 5, and one webhook.

@@ -2,27 +2,24 @@
 
 use alloc::{boxed::Box, string::ToString as _, sync::Arc, vec, vec::Vec};
 
-use super::{CONFIG, at, log, post, silence};
-use crate::{
-    access::Peer,
+use campana_base::{id::GroupId, rng::Seed};
+use campana_config::{access::Peer, join_extensions, settings::Settings};
+use campana_dispatch::{
+    context::Context,
+    dispatcher::{self, Dispatcher},
+    on_call::OnCall,
+    state::State,
+};
+use campana_labels::Labels;
+use campana_model::{
     alert::AlertBatch,
-    cli::Settings,
-    config::join_extensions,
-    engine::{
-        access::Auditor,
-        context::Context,
-        dispatcher::{self, Dispatcher},
-        load_config,
-        on_call::OnCall,
-        state::State,
-    },
-    id::GroupId,
-    label::Labels,
     on_call::{JobReport, OnCallStore},
-    request::Request,
-    rng::Seed,
     silence::Draft,
 };
+use campana_snapshot::request::Request;
+
+use super::{CONFIG, at, log, post, silence};
+use crate::engine::{access::Auditor, load_config};
 
 /// 08:00 UTC is the time 0 of the tests.
 const MORNING: &str = "

@@ -1,11 +1,12 @@
 //! Configurations and annotations that history stores as deltas.
 
-use super::*;
-use crate::{
+use campana_storage::{
     history::{Step, StoredHistory, Writer, header, replay_input},
     persist::LazyFile,
-    simulation::{excerpt::excerpt, past::repeat},
 };
+
+use super::*;
+use crate::simulation::{excerpt::excerpt, past::repeat};
 
 fn config_of(teams: &[u32]) -> String {
     let route = |it| format!("  - {{receiver: team-{it}, matchers: [team={it}]}}\n");
@@ -33,7 +34,7 @@ fn start(config: &str) -> Rig {
 }
 
 fn configs(history: &RecordedHistory) -> Vec<String> {
-    let text = |event: &crate::history::Event| match event.what {
+    let text = |event: &campana_storage::history::Event| match event.what {
         EventKind::Config(_, text) => Some(history.text(text).into_owned()),
         _ => None,
     };
@@ -111,7 +112,8 @@ fn a_value_in_a_long_annotation_adds_little_to_a_notification() {
     for is_shared in [true, false] {
         let annotations = |pod: u64, value: u64| {
             let seed = if is_shared { 0 } else { pod };
-            let word = |n: u64| format!("{:x} ", crate::hash::xxh64_seeded(&n.to_le_bytes(), seed));
+            let word =
+                |n: u64| format!("{:x} ", campana_base::hash::xxh64_seeded(&n.to_le_bytes(), seed));
             let [a, b] = [0..60, 60..120].map(|it| it.map(word).collect::<String>());
             let description = format!("{a}{} at pod {pod} {b}", value.pow(3));
             Labels::from_pairs([("description", description), ("summary", format!("{value}"))])

@@ -2,8 +2,9 @@
 
 use alloc::format;
 
+use campana_model::alert::Alert;
+
 use super::*;
-use crate::alert::Alert;
 
 /// Posts the ten alerts of a rule, valid for some seconds.
 fn send(rig: &mut Rig, rule: u64, url: &str, text: &str, validity: u64) {

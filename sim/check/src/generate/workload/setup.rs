@@ -1,7 +1,7 @@
 //! The random configurations of workloads, and their mutations.
 
-use campana_core::config::join_extensions;
-use campana_sim::SimRng;
+use campana_config::join_extensions;
+use campana_sim_world::SimRng;
 
 /// A configuration with two receivers, a child route, a time interval and an inhibit rule.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,19 +1,20 @@
 //! The same checks for runs with acknowledgements, escalations, heartbeats and windows.
 
+use campana_config::settings::Settings;
 use campana_core::{
-    cli::Settings,
-    history::{HistoryFilter, RecordedHistory, bundle, on_call::ESCALATION_REASON},
-    simulation::compare::REPLAY_TOLERANCE,
     simulation::{
-        compare::{Difference, verify},
+        compare::{Difference, REPLAY_TOLERANCE, verify},
         excerpt::excerpt,
         past::{load_routing, repeat},
         what_if::{Candidate, Job, Period, Report},
     },
     time::Timestamp,
 };
-use campana_sim::{Fleet, HostSpec, SimRng};
-use campana_sim_check::workload::{Faults, Workload};
+use campana_sim_world::{Fleet, HostSpec, SimRng};
+use campana_sim::workload::{Faults, Workload};
+use campana_storage::history::{
+    HistoryFilter, RecordedHistory, bundle, on_call::ESCALATION_REASON,
+};
 use serde_json::{Value, json};
 
 use super::{ALL, check_history, check_what_if, history_of};

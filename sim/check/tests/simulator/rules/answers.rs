@@ -1,8 +1,8 @@
 //! What a reply acknowledges, and why it does not (docs/REPLIES.md).
 
-use campana_core::event::Event;
-use campana_sim::Behaviour;
-use campana_sim_check::{
+use campana_base::event::Event;
+use campana_sim_world::Behaviour;
+use campana_sim::{
     generate::empty,
     play::play,
     schedule::{

@@ -1,7 +1,7 @@
 //! Rule 11: calls under a limit take turns.
 
-use campana_sim::phone_settings;
-use campana_sim_check::{
+use campana_sim_world::phone_settings;
+use campana_sim::{
     check::check,
     generate::empty,
     play::play,

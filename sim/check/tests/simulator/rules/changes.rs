@@ -1,6 +1,8 @@
 //! Rule 1: the effects of a changed configuration, which are the same for a reload and a restart.
 
-use campana_core::{cli::Settings, persist, simulation::past::load_routing};
+use campana_config::settings::Settings;
+use campana_core::simulation::past::load_routing;
+use campana_storage::persist;
 
 use super::{DAY, Test, config, recipients::NUMBERS, responds};
 

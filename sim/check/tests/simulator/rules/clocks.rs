@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use campana_core::config::join_extensions;
+use campana_config::join_extensions;
 use serde_json::json;
 
 use super::{DAY, HOUR, Test, config};

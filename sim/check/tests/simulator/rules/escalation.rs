@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use campana_core::config::join_extensions;
+use campana_config::join_extensions;
 use serde_json::{Value, json};
 
 use super::{DAY, HOUR, Test, config, responds};

@@ -1,6 +1,6 @@
 //! Rule 7: a fallback receiver is an ordinary receiver.
 
-use campana_sim::Behaviour;
+use campana_sim_world::Behaviour;
 
 use super::{HOUR, Test, config, responder::visible, responds};
 

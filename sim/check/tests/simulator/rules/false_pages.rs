@@ -1,8 +1,8 @@
 //! A member that misses posts, or returns from an outage, pages nobody in vain
 //! (docs/reference/delivery.md).
 
-use campana_core::config::join_extensions;
-use campana_sim::Behaviour;
+use campana_config::join_extensions;
+use campana_sim_world::Behaviour;
 
 use super::{DAY, HOUR, Test, config, responds};
 

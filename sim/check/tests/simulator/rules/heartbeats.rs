@@ -5,8 +5,8 @@ mod senders;
 
 use std::{collections::BTreeSet, time::Duration};
 
-use campana_core::config::join_extensions;
-use campana_sim::{Fleet, HostSpec};
+use campana_config::join_extensions;
+use campana_sim_world::{Fleet, HostSpec};
 use serde_json::{Value, json};
 
 use super::{HOUR, Test, config};

@@ -1,7 +1,7 @@
 //! One incident from the first notification to a missing heartbeat, in a cluster of three
 //! (docs/ON-CALL.md). The process test `incident` plays it with real servers.
 
-use campana_core::config::join_extensions;
+use campana_config::join_extensions;
 
 use super::{Test, config};
 

@@ -1,6 +1,6 @@
 //! The incidents that notifications, steps and rounds open and resolve at incident systems.
 
-use campana_core::config::join_extensions;
+use campana_config::join_extensions;
 use serde_json::{Value, json};
 
 use super::{DAY, Test, config, escalation::firing, responds};

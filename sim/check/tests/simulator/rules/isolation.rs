@@ -1,7 +1,7 @@
 //! Rules 2 to 4: failures are isolated, rate limits have a scope, and attempts have no extra
 //! timeout.
 
-use campana_sim::Behaviour;
+use campana_sim_world::Behaviour;
 
 use super::{HOUR, Test, config, responds};
 

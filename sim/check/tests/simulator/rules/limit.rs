@@ -1,6 +1,6 @@
 //! Rule 11: notifications above a limit are summarized.
 
-use campana_sim::chat_settings;
+use campana_sim_world::chat_settings;
 use serde_json::json;
 
 use super::{DAY, HOUR, Test, config, escalation::escalating, recipients::NUMBERS, responds};

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use campana_core::{config::join_extensions, time::rfc3339::parse_rfc3339};
-use campana_sim::{Clock, Fleet, HostSpec};
+use campana_config::join_extensions;
+use campana_core::time::rfc3339::parse_rfc3339;
+use campana_sim_world::{Clock, Fleet, HostSpec};
 use serde_json::{Value, json};
 
 use super::{HOUR, Test, config};

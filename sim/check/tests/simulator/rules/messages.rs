@@ -2,7 +2,7 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use campana_sim::Behaviour;
+use campana_sim_world::Behaviour;
 use serde_json::{Value, json};
 
 use super::{DAY, Test, config, escalation::escalating};

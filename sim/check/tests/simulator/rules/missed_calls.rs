@@ -5,9 +5,9 @@
 
 use std::{ops::Range, sync::Mutex, thread};
 
-use campana_core::config::join_extensions;
-use campana_sim::phone_settings;
-use campana_sim_check::{
+use campana_config::join_extensions;
+use campana_sim_world::phone_settings;
+use campana_sim::{
     generate::{default_settings, empty},
     parallel::{attempt, for_each},
     play::play_on_fleet,
@@ -16,7 +16,6 @@ use campana_sim_check::{
         Role, Schedule, Selector, Sender, Span, Webhook,
     },
 };
-
 use serde_json::Value;
 
 use super::{DAY, Test};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use campana_core::silence::Silence;
-use campana_sim::Behaviour;
+use campana_model::silence::Silence;
+use campana_sim_world::Behaviour;
 use serde_json::json;
 
 use super::{DAY, HOUR, Test, config, responds};

@@ -1,6 +1,6 @@
 //! Rule 1: a page that outlasts its alert by far goes out in a summary.
 
-use campana_sim::{Behaviour, Notification};
+use campana_sim_world::{Behaviour, Notification};
 use serde_json::{Value, json};
 
 use super::{DAY, HOUR, Test, config};

@@ -1,6 +1,6 @@
 //! Rule 1: a due notification is owed.
 
-use campana_sim::Behaviour;
+use campana_sim_world::Behaviour;
 
 use super::{HOUR, Test, config, responds};
 

@@ -1,8 +1,8 @@
 //! Pushover gets two requests at a time, and a pause after a server error
 //! (docs/reference/integrations.md).
 
-use campana_sim::{Behaviour, phone_settings};
-use campana_sim_check::schedule::Medium;
+use campana_sim_world::{Behaviour, phone_settings};
+use campana_sim::schedule::Medium;
 
 use super::{HOUR, Test, responds};
 

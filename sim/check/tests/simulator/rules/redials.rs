@@ -1,6 +1,6 @@
 //! Rule 11: under a limit, an unanswered call is redialed once.
 
-use campana_sim_check::{
+use campana_sim::{
     check::check,
     generate::empty,
     play::play,

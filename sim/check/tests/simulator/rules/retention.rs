@@ -1,6 +1,6 @@
 //! The limits on cost lose nothing early: the retention of resolutions, and batches of posts.
 
-use campana_sim::Behaviour;
+use campana_sim_world::Behaviour;
 use serde_json::json;
 
 use super::{DAY, HOUR, Test, config};

@@ -1,6 +1,6 @@
 //! An alert that was posted once keeps firing until it has escalated (docs/SENDERS.md).
 
-use campana_core::config::join_extensions;
+use campana_config::join_extensions;
 use serde_json::json;
 
 use super::{HOUR, Test, config, escalation::escalating, without_resolved};

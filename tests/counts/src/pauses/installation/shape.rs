@@ -2,12 +2,12 @@
 
 use std::{fmt::Write as _, sync::Arc};
 
+use campana_config::join_extensions;
 use campana_core::{
-    config::join_extensions,
     label::{Labels, Matcher, Matchers, Op},
-    silence::Draft,
     time::Timestamp,
 };
+use campana_model::silence::Draft;
 
 /// The size of an installation.
 #[derive(Clone, Copy, Debug)]

@@ -1,13 +1,9 @@
 //! HTTP requests to the node of a recording.
 
-use campana_core::{
-    api::{Head, Next, QueryContext, Site},
-    cli::{ExternalUrl, Settings},
-    engine::Input,
-    id::CallId,
-    metrics::{Process, Traffic},
-    simulation::forecast::make_forecast,
-};
+use campana_config::settings::{ExternalUrl, Settings};
+use campana_core::{engine::Input, id::CallId, simulation::forecast::make_forecast};
+use campana_snapshot::metrics::{Process, Traffic};
+use campana_web::api::{Head, Next, QueryContext, Site};
 use serde_json::Value;
 
 use super::Recording;

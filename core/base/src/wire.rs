@@ -1,7 +1,0 @@
-//! General-purpose encodings.
-
-pub mod json;
-pub mod literal;
-pub mod protobuf;
-pub mod text;
-pub mod url;

@@ -1,0 +1,79 @@
+//! The checks of the access rules that need more than the extensions file.
+
+use alloc::{format, string::String, sync::Arc, vec::Vec};
+
+use crate::{
+    Config, Origin, Warning, Web,
+    access::{Permission, TokenError},
+    source::file_problem,
+    web,
+};
+
+impl Config {
+    /// Returns the files that [`load_credentials`](Self::load_credentials) reads.
+    pub fn credential_files<'a>(
+        &'a self,
+        web_file: Option<&'a str>,
+    ) -> impl Iterator<Item = &'a str> {
+        self.access_rules().into_iter().flat_map(move |it| it.token_files().chain(web_file))
+    }
+
+    /// Reads the tokens of the access rules, and adds a warning if no sender of alerts can
+    /// authenticate. `web_file` is the value of `--web.config.file`.
+    ///
+    /// # Errors
+    /// The unusable token files.
+    #[doc(hidden)]
+    pub fn load_credentials(
+        &mut self,
+        web_file: Option<&str>,
+        mut read: impl FnMut(&str) -> Result<Vec<u8>, String>,
+    ) -> Result<(), Vec<TokenError>> {
+        let Some(rules) = self.extensions.access.as_mut().map(Arc::make_mut) else { return Ok(()) };
+        let errors = rules.read_tokens(&mut read);
+        let result = if errors.is_empty() { Ok(()) } else { Err(errors) };
+        let web = web_file.map_or(Some(Web::default()), |file| {
+            web(&read(file).ok()?, &Origin { file, directory: "" }).ok()
+        });
+        // An unusable web configuration has its own error, and leaves the previous one active.
+        let Some(web) = web else { return result };
+        let can_log_in = |user: Option<&str>| {
+            web.tls.as_ref().is_some_and(|it| it.client_auth.is_verified())
+                || user.map_or(!web.users.is_empty(), |user| web.users.contains_key(user))
+        };
+        // A server may be meant only for the reports of jobs.
+        let senders = [(Permission::Post, "alerts"), (Permission::Beat, "reports")];
+        let granted = senders.into_iter().find(|(permission, _)| rules.allows_anybody(*permission));
+        if let Some((permission, requests)) = granted
+            && !rules.has_sender(permission, can_log_in)
+        {
+            let text = format!(
+                "{}:{}: no user with the permission {permission} can authenticate, so all \
+                 {requests} are refused; give the user a token in access.tokens, or a password in \
+                 the file of --web.config.file",
+                rules.file, rules.location
+            );
+            // Without the flag, a check cannot know that the server has no passwords.
+            self.failures.extend(web_file.map(|_| Warning(file_problem(text.clone()))));
+            self.warn_in_reload_response(text);
+        }
+        result
+    }
+
+    /// Adds a warning if replacing `active` with this configuration turns access control off.
+    pub fn check_rules_remain(&mut self, active: &Self) {
+        let (Some(rules), None) = (active.access_rules(), self.access_rules()) else { return };
+        self.extensions.has_lost_access_rules = true;
+        self.warn_in_reload_response(format!(
+            "{}:1:1: the access rules were removed, so every client may do everything; if that is \
+             a mistake, restore the section access and reload",
+            rules.file
+        ));
+    }
+
+    fn warn_in_reload_response(&mut self, text: String) {
+        let warning = Warning(file_problem(text));
+        self.untold.push(warning.clone());
+        self.warnings.push(warning);
+    }
+}

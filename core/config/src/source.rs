@@ -1,0 +1,34 @@
+//! The text of a configuration file, and the problems that concern it as a whole.
+
+use alloc::{borrow::Cow, string::String};
+
+use campana_base::text;
+use campana_yaml::Problem;
+
+/// Maximum bytes of a configuration file. A file with 20,000 routes is under 3 MB. A larger file
+/// is rejected so that a reload cannot exhaust memory, and the running configuration stays active.
+pub const CONFIG_BYTES_MAX: usize = 16 << 20;
+
+pub(super) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
+    if bytes.len() > CONFIG_BYTES_MAX {
+        return Err(file_problem(alloc::format!(
+            "the configuration is too large: {} bytes; the limit is {CONFIG_BYTES_MAX}",
+            bytes.len()
+        )));
+    }
+    text::decode(bytes).map_err(|valid| {
+        let before = &bytes[..valid];
+        let line = 1 + memchr::memchr_iter(b'\n', before).count();
+        let column = 1 + before.iter().rev().take_while(|b| **b != b'\n').count();
+        Problem::syntax(
+            u32::try_from(line).unwrap_or(u32::MAX),
+            u32::try_from(column).unwrap_or(u32::MAX),
+            "invalid UTF-8; save the file in UTF-8",
+        )
+    })
+}
+
+/// Creates a problem that concerns the file as a whole.
+pub(super) fn file_problem(text: String) -> Problem {
+    Problem::new(1, 1, String::new(), text)
+}

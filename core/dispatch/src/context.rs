@@ -1,0 +1,210 @@
+//! The state that the notifier and on-call borrow from the engine.
+
+use alloc::{sync::Arc, vec::Vec};
+
+use campana_base::{
+    id::{AlertId, GroupId},
+    time::Timestamp,
+};
+use campana_gossip::Cluster;
+use campana_model::{
+    alert::Alert,
+    group::Group,
+    health::HealthTracker,
+    nflog::{Key, hashes::sorted},
+    on_call::{
+        OnCallStore,
+        escalation::{DueStep, Recipient, Schedule},
+        message::{Message, MessageId},
+    },
+    route::Route,
+};
+
+use crate::{notification_log::NotificationLog, sender::is_sent_by, state::StateRef};
+
+/// The state that the notifier and on-call borrow for one call.
+pub struct Context<'a> {
+    pub state: StateRef<'a>,
+    pub log: &'a mut NotificationLog,
+    pub records: &'a mut OnCallStore,
+    pub health: &'a HealthTracker,
+    pub cluster: Option<&'a Cluster>,
+    /// Whether this member has the state of its peers, or has stopped waiting for it.
+    pub is_synced: bool,
+}
+
+impl Context<'_> {
+    /// Returns whether there are peers, or will be.
+    pub fn has_peers(&self) -> bool {
+        self.cluster.is_some_and(Cluster::has_company)
+    }
+
+    /// Returns whether an Alertmanager is among the members.
+    pub(super) fn is_mixed(&self) -> bool {
+        self.cluster.is_some_and(Cluster::is_mixed)
+    }
+
+    /// Returns the messages of an integration that had an alert and have reached nobody.
+    pub(super) fn lost_messages(
+        &self,
+        key: &Key,
+        hash: u64,
+    ) -> impl Iterator<Item = (MessageId, &Arc<Message>)> {
+        let all = self.records.messages().naming(hash);
+        all.filter(move |(_, message)| {
+            message.has_reached_nobody() && is_sent_by(self.state.config, message, key)
+        })
+    }
+
+    pub(super) fn schedule(&self) -> Schedule<'_> {
+        self.state.config.step_schedule(self.records, self.state.now.wall)
+    }
+
+    /// Returns the receivers that were paged by hand for the alerts of a group, sorted.
+    #[inline]
+    pub(super) fn responders(&self, id: GroupId) -> Vec<Arc<str>> {
+        self.state.responders(self.records.responders(), id)
+    }
+
+    /// Returns the steps of an alert that the groups of the receiver `source` send.
+    #[inline]
+    pub(super) fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
+        let mut steps = self.schedule().steps(source, hash, alert);
+        let route = || self.state.config.responder_route(&alert.labels, self.state.now.wall);
+        if steps.last().is_some_and(|step| step.is_responder) && route().receiver != *source {
+            steps.retain(|step| !step.is_responder);
+        }
+        steps
+    }
+
+    /// Returns the last step of the receiver `source` that is due for a recipient, with its time.
+    #[inline]
+    pub(super) fn last_due(
+        &self,
+        source: &Arc<str>,
+        to: &Recipient<'_>,
+        hash: u64,
+        alert: &Alert,
+    ) -> Option<(Timestamp, DueStep)> {
+        let schedule = self.schedule();
+        let mut steps = self.steps(source, hash, alert);
+        if steps.iter().all(|step| step.is_responder) && self.state.awaits_source(alert) {
+            steps.extend(schedule.first_without_count(source, hash, alert));
+        }
+        schedule.last_due(&steps, to).map(|(at, step)| (at, step.clone()))
+    }
+
+    /// Returns the other routes whose groups share the key of a group, and so its log entries.
+    /// Those that a time interval mutes are left out.
+    #[inline]
+    pub(super) fn twins(&self, id: GroupId) -> Vec<&Route> {
+        let state = &self.state;
+        let tree = &state.config.tree;
+        let Some(group) =
+            state.groups.get(id).filter(|group| state.groups.is_key_shared(&group.key))
+        else {
+            return Vec::new();
+        };
+        let routes =
+            group.members.iter().flat_map(|member| state.alert(*member).routes.iter().copied());
+        let twins = routes.filter(|&route| {
+            route != group.route && tree.route(route).key == tree.route(group.route).key
+        });
+        let twins = sorted(twins.collect()).into_iter().map(|route| tree.route(route));
+        twins.filter(|twin| state.config.muted_by(twin, state.now.wall).is_empty()).collect()
+    }
+
+    /// Returns whether a route notifies a receiver now: as its own, by a step, as one of the
+    /// `responders` of its alerts, or as the channel of a person on call.
+    pub(super) fn notifies(
+        &self,
+        route: &Route,
+        responders: &[Arc<str>],
+        receiver: &Arc<str>,
+    ) -> bool {
+        let source = &route.receiver;
+        source == receiver
+            || responders.contains(receiver)
+            || self.state.config.extensions().steps.named(source).contains(receiver)
+            || !self
+                .schedule()
+                .with(responders)
+                .recipient(Some(source), receiver, None)
+                .duties
+                .is_empty()
+    }
+
+    /// Returns whether a group must leave a receiver's pages alone, because they are a twin's.
+    #[inline]
+    pub fn is_left_to_twin(&self, id: GroupId, receiver: &Arc<str>) -> bool {
+        let twins = self.twins(id);
+        let responders = if twins.is_empty() { Vec::new() } else { self.responders(id) };
+        if !twins.iter().any(|twin| self.notifies(twin, &responders, receiver)) {
+            return false;
+        }
+        let Some(group) = self.state.groups.get(id) else { return false };
+        let config = self.state.config;
+        let own = config.tree.route(group.route);
+        !self.notifies(own, &responders, receiver)
+            || !config.muted_by(own, self.state.now.wall).is_empty()
+    }
+
+    /// Returns the resolved alerts that are pending, or whose resolution has failed, for a receiver
+    /// that a group leaves to a twin.
+    #[inline]
+    pub fn pending_at_twin(&self, id: GroupId, alerts: &[(AlertId, Timestamp)]) -> Vec<AlertId> {
+        let config = self.state.config;
+        let groups = &*self.state.groups;
+        let is_shared = |group: &&Group| !alerts.is_empty() && groups.is_key_shared(&group.key);
+        let Some(group) = groups.get(id).filter(is_shared) else { return Vec::new() };
+        let keys = self.log.used_keys(config, config.tree.route(group.route), group.key.clone());
+        let keys = Vec::from_iter(keys.filter(|key| self.is_left_to_twin(id, &key.receiver)));
+        let has_failed_resolution = |key: &Key, hash| {
+            self.log.may_be_firing(key, hash)
+                && config.sends_resolved(key)
+                && self.health.failure(&key.receiver).is_some()
+        };
+        let lacks = |key: &Key, id| {
+            let alert = self.state.alert(id);
+            self.log.backlog(key).needs_carrier(alert)
+                || has_failed_resolution(key, alert.nflog_hash)
+        };
+        let ids = alerts.iter().map(|(id, _)| *id);
+        ids.filter(|&id| keys.iter().any(|key| lacks(key, id))).collect()
+    }
+
+    /// Brings the log entries of a group up to date with the alerts that fire again.
+    #[inline]
+    pub fn mark_refired(&mut self, id: GroupId) {
+        let is_own =
+            |key: &Key| self.state.groups.get(id).is_some_and(|group| group.key == key.group_key);
+        self.log.mark_refired(self.state.now.wall, is_own);
+    }
+
+    /// Returns whether a group still exists under a key. A reload can remove it and reuse its id.
+    pub fn has_group(&self, id: GroupId, key: &Key) -> bool {
+        self.state.groups.get(id).is_some_and(|group| {
+            group.key == key.group_key && self.can_notify(id, group, &key.receiver)
+        })
+    }
+
+    /// Returns whether a group can notify a receiver, through its route or a responder.
+    #[inline]
+    pub(super) fn can_notify(&self, id: GroupId, group: &Group, receiver: &str) -> bool {
+        let config = self.state.config;
+        let leads_there = |from: &Arc<str>| config.extensions().schedules.leads_to(from, receiver);
+        config.can_notify(config.tree.route(group.route), receiver)
+            || self.responders(id).iter().any(leads_there)
+    }
+
+    /// Returns whether the responders of some alerts can notify a receiver.
+    #[inline]
+    pub(super) fn is_responder(
+        &self,
+        hashes: impl IntoIterator<Item = u64>,
+        receiver: &str,
+    ) -> bool {
+        let schedules = &self.state.config.extensions().schedules;
+        self.records.responders().can_notify(schedules, hashes, receiver)
+    }
+}

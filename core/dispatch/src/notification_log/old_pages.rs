@@ -1,0 +1,228 @@
+//! Old pages: pages of resolved alerts that have left their groups and wait for a summary.
+//!
+//! Each has a copy of its alert, and a stored record of its own, so that a change writes only that
+//! page. They are local to this member.
+
+mod record;
+
+use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
+use core::{cmp::Reverse, time::Duration};
+
+use campana_base::{
+    hash::xxh64_seeded,
+    time::{Stamp, Timestamp},
+};
+use campana_integrations::NotificationAlert;
+use campana_labels::{Labels, Severity};
+use campana_model::{
+    digest_key::OLD_PAGES_KEY,
+    nflog::{Entry, Key},
+};
+use serde::{Deserialize, Serialize};
+
+use super::{Change, NotificationLog};
+
+/// Maximum old pages of one integration, so that an outage of days has bounded memory. The least
+/// important ones beyond it are abandoned. As many again can wait for a resolution or a receipt.
+pub const OLD_PAGES_MAX: usize = 1000;
+
+/// The page of a resolved alert that an integration has not got.
+#[derive(Clone, Debug)]
+pub struct OldPage {
+    /// The group or digest and the integration under which it was pending.
+    pub(crate) key: Key,
+    /// The resolved alert.
+    pub(crate) copy: NotificationAlert,
+    pub(crate) group_labels: Labels,
+    pub(crate) route_labels: Labels,
+    /// Since when it has been pending.
+    pub(crate) since: Timestamp,
+    /// The mailboxes or phone numbers that lack it, ascending; none if all do.
+    pub(crate) recipients: Vec<String>,
+    pub(crate) origin: Origin,
+    pub(crate) stage: Stage,
+}
+
+/// Why a page has left its group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Origin {
+    /// It was still undelivered at `old_at`.
+    Outage { old_at: Timestamp, was_peer_unreachable: bool },
+    /// The message of `sent_at` did not arrive. The next one is its last.
+    FailedReceipt { sent_at: Timestamp },
+}
+
+/// What an old page waits for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stage {
+    /// For a summary.
+    Due,
+    /// For the resolution of the summary with this group key and time, or else for its receipt.
+    Sent { summary: String, at: Timestamp, is_resolved: bool },
+    /// For a fallback receiver, because its last message did not arrive either.
+    Exhausted,
+}
+
+/// The old pages of one integration, by their [IDs](OldPage::id).
+type Pages = BTreeMap<u64, Arc<OldPage>>;
+
+/// The old pages of all integrations. Clones are cheap (copy-on-write).
+#[derive(Clone, Debug, Default)]
+pub struct OldPages {
+    /// By [`old_pages_key`]. No table is empty.
+    by_integration: BTreeMap<Key, Arc<Pages>>,
+}
+
+/// Returns the key that the old pages of all groups share at the integration of `key`.
+pub fn old_pages_key(key: &Key) -> Key {
+    Key { group_key: OLD_PAGES_KEY.into(), ..key.clone() }
+}
+
+/// Returns the ID of an alert's page in a group, which is the same on every member.
+pub fn page_id(group_key: &str, hash: u64) -> u64 {
+    xxh64_seeded(group_key.as_bytes(), hash)
+}
+
+impl OldPage {
+    /// Returns its ID. That of a sent page differs, so that a later firing does not replace it.
+    pub(crate) fn id(&self) -> u64 {
+        let id = page_id(&self.key.group_key, self.copy.hash);
+        match &self.stage {
+            Stage::Due | Stage::Exhausted => id,
+            Stage::Sent { summary, .. } => xxh64_seeded(summary.as_bytes(), id),
+        }
+    }
+
+    pub(crate) const fn is_sent(&self) -> bool {
+        matches!(self.stage, Stage::Sent { .. })
+    }
+
+    /// Returns when it is abandoned.
+    pub(crate) fn kept_until(&self, retention: Duration) -> Timestamp {
+        self.copy.alert.ends_at.at + retention
+    }
+
+    /// Returns its alert as a page has it.
+    pub(crate) fn as_firing(&self) -> NotificationAlert {
+        let mut copy = NotificationAlert { resolved: false, ..self.copy.clone() };
+        copy.alert.ends_at = Stamp::ZERO;
+        copy
+    }
+
+    /// Returns a value by which the most severe and then the newest page comes first.
+    pub(crate) fn rank(&self) -> impl Ord + use<> {
+        let alert = &self.copy.alert;
+        (Severity::of(&alert.labels), Reverse((alert.ends_at.at, alert.starts_at.at)))
+    }
+}
+
+impl OldPages {
+    /// Returns the [keys](old_pages_key) of the integrations that have any.
+    pub(crate) fn integrations(&self) -> impl Iterator<Item = &Key> {
+        self.by_integration.keys()
+    }
+
+    /// Returns those of the integration with an [`old_pages_key`].
+    pub(crate) fn of(&self, integration: &Key) -> impl Iterator<Item = &Arc<OldPage>> + use<'_> {
+        self.by_integration.get(integration).into_iter().flat_map(|pages| pages.values())
+    }
+
+    /// Returns the page of an alert that has not been sent under a key.
+    pub(crate) fn unsent(&self, key: &Key, hash: u64) -> Option<&Arc<OldPage>> {
+        self.by_integration.get(&old_pages_key(key))?.get(&page_id(&key.group_key, hash))
+    }
+
+    /// Returns the records of all, for a checkpoint.
+    pub fn encode(&self, retention: Duration) -> impl Iterator<Item = (Key, Entry)> {
+        let all = self.by_integration.values().flat_map(|pages| pages.values());
+        all.map(move |page| (record::key(page), record::encode(page, retention)))
+    }
+
+    /// Returns the record to journal under a key, if that is the key of an old page's record.
+    #[inline]
+    pub(super) fn record(&self, key: &Key, retention: Duration) -> Option<Entry> {
+        let id = record::id(key)?;
+        let page = self.by_integration.get(&old_pages_key(key)).and_then(|pages| pages.get(&id));
+        Some(page.map_or_else(record::removal, |page| record::encode(page, retention)))
+    }
+
+    /// Takes a stored record if it is that of an old page, and returns whether it is.
+    #[inline]
+    pub(super) fn restore(&mut self, key: &Key, entry: &Entry) -> bool {
+        if record::id(key).is_none() {
+            return false;
+        }
+        if let Some(page) = record::decode(key, entry) {
+            self.insert(page);
+        }
+        true
+    }
+
+    fn insert(&mut self, page: OldPage) {
+        let pages = self.by_integration.entry(old_pages_key(&page.key)).or_default();
+        Arc::make_mut(pages).insert(page.id(), Arc::new(page));
+    }
+}
+
+impl NotificationLog {
+    pub const fn old_pages(&self) -> &OldPages {
+        &self.old_pages
+    }
+
+    /// Adds an old page. The firings of an alert that flaps become one page, of the last firing.
+    pub(crate) fn add_old_page(&mut self, mut page: OldPage) {
+        if let Some(known) = self.old_pages.unsent(&page.key, page.copy.hash)
+            && known.stage == Stage::Due
+            && !page.is_sent()
+        {
+            if page.stage == Stage::Exhausted {
+                return;
+            }
+            page.since = page.since.min(known.since);
+            if known.copy.alert.ends_at.at > page.copy.alert.ends_at.at {
+                page.copy = known.copy.clone();
+            }
+            if known.recipients.is_empty() {
+                page.recipients.clear();
+            } else if !page.recipients.is_empty() {
+                page.recipients.extend_from_slice(&known.recipients);
+                page.recipients.sort_unstable();
+                page.recipients.dedup();
+            }
+        }
+        self.changes.push_back((record::key(&page), Change::Local));
+        self.old_pages.insert(page);
+    }
+
+    /// Removes an old page, unless another one has replaced it.
+    pub(crate) fn remove_old_page(&mut self, page: &Arc<OldPage>) {
+        let integration = old_pages_key(&page.key);
+        let Some(pages) = self.old_pages.by_integration.get_mut(&integration) else { return };
+        if pages.get(&page.id()).is_some_and(|stored| Arc::ptr_eq(stored, page)) {
+            Arc::make_mut(pages).remove(&page.id());
+            if pages.is_empty() {
+                self.old_pages.by_integration.remove(&integration);
+            }
+            self.changes.push_back((record::key(page), Change::Local));
+        }
+    }
+
+    /// Gives old pages the keys of their integrations in another configuration, or of those that
+    /// replace them. A page without `destinations` stays.
+    pub(super) fn move_old_pages(&mut self, destinations: impl Fn(&Key) -> Vec<Key>) {
+        let all = self.old_pages.by_integration.values().flat_map(|pages| pages.values());
+        let mut moves = Vec::from_iter(all.map(|page| (page.clone(), destinations(&page.key))));
+        moves.retain(|(_, keys)| !keys.is_empty());
+        // All are removed first, because one move's source can be another's destination.
+        for (page, _) in &moves {
+            self.remove_old_page(page);
+        }
+        for (page, keys) in moves {
+            for key in keys {
+                self.add_old_page(OldPage { key, ..(*page).clone() });
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! The fallback receivers of pages that have left their group or digest, or must change hands.
+
+use alloc::{collections::BTreeSet, vec::Vec};
+
+use campana_base::time::Timestamp;
+use campana_labels::Labels;
+use campana_model::{
+    digest_key::{digest_labels, is_digest},
+    nflog::Key,
+};
+
+use super::{Fallbacks, digest::Digest};
+use crate::{
+    context::Context,
+    notification_log::{OldPage, Origin, Stage},
+};
+
+impl Fallbacks {
+    /// Returns the keys of the fallback receivers behind a key, and of those behind them.
+    pub(crate) fn keys_behind(&self, cx: &Context<'_>, key: &Key) -> BTreeSet<Key> {
+        let mut found = BTreeSet::new();
+        let mut unvisited = Vec::from_iter(self.replacing(cx, key, cx.log.pending_alerts(key)));
+        while let Some(digest) = unvisited.pop() {
+            let current = digest.current_receivers(cx);
+            let all = [&current[..], &digest.former_receivers(cx, &current)].concat();
+            for fallback in digest.keys(&all) {
+                // Two schedules can select the same person, so a key can lead back to itself.
+                if found.insert(fallback.clone()) {
+                    unvisited.extend(self.replacing(cx, &fallback, &[]));
+                }
+            }
+        }
+        found
+    }
+
+    /// Returns the copies of an old page for the fallback receivers of its receiver, and when the
+    /// first is due. `None` means that it has no fallback.
+    pub(crate) fn copies(
+        &self,
+        cx: &Context<'_>,
+        page: &OldPage,
+    ) -> Option<(Timestamp, Vec<OldPage>)> {
+        let digests = Vec::from_iter(self.replacing(cx, &page.key, &[page.copy.hash]));
+        let after = digests.iter().map(|digest| digest.after).min()?;
+        // The failed receipts were another receiver's, so the fallback gets its own attempts.
+        let origin = match page.origin {
+            Origin::Outage { .. } => page.origin,
+            Origin::FailedReceipt { .. } => {
+                Origin::Outage { old_at: cx.state.now.wall, was_peer_unreachable: false }
+            }
+        };
+        let page = OldPage { origin, stage: Stage::Due, since: page.since + after, ..page.clone() };
+        let copies = digests.into_iter().flat_map(|digest| {
+            let copy = labelled(cx, digest, &page);
+            let keys = digest.keys(&digest.current_receivers(cx));
+            keys.into_iter().map(move |key| OldPage { key, ..copy.clone() })
+        });
+        Some((page.since, copies.collect()))
+    }
+
+    /// Returns a page with the labels of its digest, if its key is that of one.
+    pub(crate) fn in_digest(&self, cx: &Context<'_>, page: &OldPage) -> Option<OldPage> {
+        Some(labelled(cx, self.find(&page.key)?, page))
+    }
+
+    /// Returns the keys that take over the pages under the key of a digest, if a handoff or a
+    /// reload has ended that one. The list is empty if the digest is gone.
+    pub(crate) fn successor_keys(&self, cx: &Context<'_>, key: &Key) -> Option<Vec<Key>> {
+        let Some(digest) = self.find(key) else { return Some(Vec::new()) };
+        let mut keys = digest.keys(&digest.current_receivers(cx));
+        if keys.contains(key) {
+            return None;
+        }
+        if self.is_off_duty(cx, key) {
+            // The fallback's own integrations have their own pages.
+            keys.retain(|other| other.receiver != digest.receiver);
+        }
+        Some(keys)
+    }
+
+    /// Returns the digests that replace the receiver of a key: its own, and those of the `on_call`
+    /// receivers that select it for that group or as responders of some alerts.
+    fn replacing<'a>(
+        &'a self,
+        cx: &Context<'_>,
+        key: &Key,
+        hashes: &[u64],
+    ) -> impl Iterator<Item = &'a Digest> {
+        let config = cx.state.config;
+        let own = self.digests.binary_search_by(|digest| digest.failed.cmp(&key.receiver)).ok();
+        let own = own.map(|index| &self.digests[index]).filter(|own| own.watched.is_empty());
+        let selects = |digest: &&Digest| {
+            let can_notify = |route| config.can_notify(route, &digest.failed);
+            let mut selected = cx.schedule().roster().selected(&digest.failed, cx.state.now.wall);
+            digest.group_key != key.group_key
+                && selected.any(|person| *person == key.receiver)
+                && (is_digest(&key.group_key)
+                    || config.tree.routes_of(&key.group_key).any(can_notify)
+                    || cx.is_responder(hashes.iter().copied(), &digest.failed))
+        };
+        let watching = self.watching.iter().map(|index| &self.digests[*index]);
+        own.into_iter().chain(watching.filter(selects))
+    }
+}
+
+fn labelled(cx: &Context<'_>, digest: &Digest, page: &OldPage) -> OldPage {
+    OldPage {
+        copy: digest.marker(cx)(page.copy.clone()),
+        group_labels: digest_labels(&digest.failed),
+        route_labels: Labels::empty(),
+        ..page.clone()
+    }
+}

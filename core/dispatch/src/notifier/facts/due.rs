@@ -1,0 +1,124 @@
+//! Follows a page from its route through steps, schedules and fallbacks, to find out whether a
+//! receiver still carries it, and since when.
+
+use alloc::{sync::Arc, vec::Vec};
+use core::ops::Range;
+
+use campana_base::time::Timestamp;
+use campana_model::{
+    alert,
+    nflog::{Key, hashes::has},
+    route::Route,
+};
+
+use super::messages::is_acknowledged;
+use crate::{context::Context, notification_log::group_key};
+
+/// The key of one integration of a fallback receiver.
+pub(crate) struct DigestKey<'a> {
+    /// The receiver whose overdue pages the digest has.
+    pub(crate) replaced: &'a str,
+    pub(crate) key: Key,
+}
+
+/// Returns when an alert's last page for a receiver fell due, including the pages that the receiver
+/// would get as a fallback. Steps count up to the end of `period`, and handoffs only within it.
+///
+/// A page without a step has the time [`Timestamp::EPOCH`]. `None` means that all pages have ended.
+pub(crate) fn last_page(
+    cx: &Context<'_>,
+    alert: &alert::Entry,
+    receiver: &str,
+    period: &Range<Timestamp>,
+) -> Option<Timestamp> {
+    let schedule = cx.state.config.step_schedule(cx.records, period.end);
+    let handoff_at = |on_call: &str| {
+        let channel = schedule.roster().selected(on_call, period.end).last()?;
+        schedule.roster().selected_since(on_call, channel, period.clone())
+    };
+    let last_of_route = |route: &Route| {
+        let steps = schedule.steps(&route.receiver, alert.nflog_hash, &alert.alert);
+        let due = steps.iter().filter(|step| step.due_at <= period.end);
+        let own = due.filter(|step| leads_to(cx, &step.receiver, receiver));
+        // A handoff after a step makes that step due again, for the next person on call.
+        let last = own.filter_map(|step| handoff_at(&step.receiver).max(Some(step.due_at))).max();
+        last.or_else(|| has_untimed_page(cx, route, alert, receiver).then_some(Timestamp::EPOCH))
+    };
+    routes(cx, alert).filter_map(last_of_route).max()
+}
+
+/// Returns whether a page without a due time leads to a receiver: the route's own notification, or
+/// a step that is still pending although the escalation no longer has it as due.
+fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, receiver: &str) -> bool {
+    let config = cx.state.config;
+    let source = &route.receiver;
+    let hash = alert.nflog_hash;
+    let has_key = |name: &str, matches: &dyn Fn(&Key) -> bool| {
+        config.receiver(name).is_some_and(|receiver| {
+            receiver.log_keys(group_key(route, alert)).any(|key| matches(&key))
+        })
+    };
+    let has_schedule = config.extensions().schedules.target(source).is_some();
+    if !has_schedule && leads_to(cx, source, receiver) {
+        // An acknowledgement does not withdraw a first notification. It ends the route's own page
+        // only once an integration has got the alert.
+        let fires = |key: &Key| cx.log.get(key).is_some_and(|entry| entry.fires(hash));
+        return !is_acknowledged(cx, hash) || !has_key(source, &fires);
+    }
+    // An acknowledgement withdraws steps, and pages for a person on call, even if they are pending.
+    if is_acknowledged(cx, hash) {
+        return false;
+    }
+    let is_pending = |key: &Key| has(cx.log.pending_alerts(key), hash);
+    let responders = cx.records.responders().of(hash).map(|(responder, _)| responder);
+    let steps = config.extensions().steps.named(source).iter().chain([source]).chain(responders);
+    steps.filter(|step| leads_to(cx, step, receiver)).any(|step| {
+        let selected = cx.schedule().roster().selected(step, cx.state.now.wall);
+        let mut channels = selected.chain((step != source).then_some(step));
+        channels.any(|channel| has_key(channel, &is_pending))
+    })
+}
+
+/// Returns whether the pages of one receiver can reach another now, through `on_call` and
+/// `on_failure`. The configuration has no cycles.
+pub(crate) fn leads_to(cx: &Context<'_>, from: &Arc<str>, to: &str) -> bool {
+    let on_failure = cx.state.config.receiver(from).and_then(|from| from.on_failure.as_ref());
+    let fallback = on_failure.map(|on_failure| &on_failure.receiver);
+    let selected = cx.schedule().roster().selected(from, cx.state.now.wall).next();
+    **from == *to || selected.into_iter().chain(fallback).any(|next| leads_to(cx, next, to))
+}
+
+/// Returns the keys of the people who have taken over from the person of `key`, whose page has been
+/// pending `since` a time in a group of the receiver `source`, whose alerts have `responders`.
+pub(crate) fn successor_keys(
+    cx: &Context<'_>,
+    source: &str,
+    responders: &[Arc<str>],
+    key: &Key,
+    since: Timestamp,
+) -> Vec<Key> {
+    let config = cx.state.config;
+    let schedule = cx.schedule().with(responders);
+    let roster = schedule.roster();
+    let all = schedule.on_call_receivers(source);
+    let had_selected =
+        |on_call: &&Arc<str>| roster.selected(on_call, since).any(|person| *person == key.receiver);
+    let mut levels = Vec::from_iter(all.clone().filter(had_selected));
+    if levels.is_empty() {
+        // A reload has changed who was on call then.
+        let schedules = &config.extensions().schedules;
+        let can_select =
+            |on_call: &&Arc<str>| schedules.reach([&***on_call]).contains(&key.receiver);
+        levels.extend(all.clone().find(can_select));
+    }
+    let people = levels.into_iter().flat_map(|on_call| roster.selected(on_call, cx.state.now.wall));
+    let receivers = people.filter_map(|channel| config.receiver(channel));
+    receivers.flat_map(|receiver| receiver.log_keys(key.group_key.clone())).collect()
+}
+
+pub(crate) fn routes<'a>(
+    cx: &'a Context<'_>,
+    alert: &'a alert::Entry,
+) -> impl Iterator<Item = &'a Route> {
+    alert.routes.iter().map(|id| cx.state.config.tree.route(*id))
+}

@@ -1,0 +1,63 @@
+//! Decides which incident a notification to an incident system belongs to.
+//!
+//! Such a service pages only when an incident opens. A step therefore opens one of its own if the
+//! current incident has its alert already, or if another receiver of the group uses the same key.
+
+use campana_integrations::{Incidents, Job};
+use campana_model::nflog::{Key, Notified, hashes::has};
+
+use super::draft::Draft;
+use crate::{context::Context, delivery::Plan};
+
+/// Returns the incidents that are open once a plan is delivered, or `None` if it is an ordinary
+/// notification under the group's key. `job` returns the job of the plan.
+#[cold]
+pub(crate) fn after(
+    cx: &Context<'_>,
+    plan: &Plan,
+    draft: &Draft,
+    job: impl FnOnce() -> Job,
+) -> Option<Incidents> {
+    let is_open = |entry: &&Notified| entry.open().next().is_some();
+    let entry = cx.log.get(&plan.log_key).filter(is_open).filter(|_| !draft.has_new_destination);
+    let stored = entry.and_then(|entry| Incidents::read(&entry.data));
+    let Some(entry) = entry.filter(|entry| stored.is_some() || !entry.firing.is_empty()) else {
+        return draft.is_step_receiver.then(|| {
+            if is_key_in_use(cx, plan, job()) {
+                Incidents::default().and_another()
+            } else {
+                Incidents::GROUP_KEY
+            }
+        });
+    };
+    let pages_again = |hash: &u64| entry.is_open(*hash) && has(&plan.hashes.firing, *hash);
+    if draft.steps.iter().any(pages_again) {
+        Some(stored.unwrap_or(Incidents::GROUP_KEY).and_another())
+    } else {
+        stored
+    }
+}
+
+/// Returns whether another receiver has notified the same account of the group, or is about to.
+fn is_key_in_use(cx: &Context<'_>, plan: &Plan, job: Job) -> bool {
+    let own = &plan.log_key;
+    let config = cx.state.config;
+    let now = cx.state.now.wall;
+    let others = cx.log.receivers_among(&own.group_key, |name| {
+        config.receiver(name).map(|receiver| &receiver.name).filter(|name| **name != own.receiver)
+    });
+    let has_incident = |key: &Key| {
+        cx.log.get(key).is_some_and(|entry| entry.open().next().is_some())
+            || !cx.log.pending_alerts(key).is_empty()
+    };
+    let account = job.rate_limit_scope(now);
+    others.into_iter().filter_map(|name| config.receiver(name)).any(|receiver| {
+        let mut integrations = receiver.integrations.iter();
+        integrations.any(|other| {
+            other.name == plan.integration.name
+                && has_incident(&other.log_key(&own.group_key, &receiver.name))
+                && Job { integration: other.clone(), ..job.clone() }.rate_limit_scope(now)
+                    == account
+        })
+    })
+}

@@ -1,0 +1,69 @@
+//! The retry stage: what follows an attempt that has not reached everybody.
+//!
+//! [`crate::delivery`] repeats attempts with backoff until the deadline of the flush, and asks for
+//! a new decision before each. After the deadline, the next flush continues with the [`Open`]
+//! state.
+
+use campana_base::time::Instant;
+use campana_client::Cause;
+use campana_model::alert::firing::started_after;
+
+use super::dedup;
+use crate::{
+    context::Context,
+    delivery::{FailureScope, Plan},
+    notifier::facts::{
+        audience::Audience,
+        open::{Admission, Open},
+    },
+};
+
+/// Notes a failed attempt that will be retried. `is_partial` says that some recipients got it.
+pub(crate) fn on_failed_attempt(
+    open: &mut Open,
+    now: Instant,
+    scope: FailureScope,
+    is_partial: bool,
+) {
+    // A rate-limited attempt keeps its position among the first attempts.
+    open.failed_at = (scope != FailureScope::RateLimit).then_some(now);
+    open.count_failure();
+    if is_partial && open.admission == Admission::Alone {
+        // The follow-ups are free, but the limit applies to the group's next news.
+        open.admission = Admission::Undecided;
+    }
+}
+
+/// Notes that a delivery has failed after some `attempts`, so that the next flush makes a retry and
+/// not a first attempt.
+pub(crate) fn on_failed_delivery(open: &mut Open, now: Instant, attempts: u32, cause: Cause) {
+    if attempts > 0 && cause != Cause::RateLimited {
+        open.failed_at.get_or_insert(now);
+    }
+}
+
+/// Returns whether a delivery to some of an integration's recipients has left something for the
+/// others, or for a resolved alert, so that its group must flush at once.
+///
+/// Any other flush would only wait for this member's turn, and then repeat a failed message.
+pub(crate) fn leaves_work(
+    cx: &Context<'_>,
+    open: &Open,
+    plan: &Plan,
+    is_first_member: impl FnOnce() -> bool,
+) -> bool {
+    let Some(audience) = open.audience.as_deref() else { return false };
+    let has_resolved = !plan.hashes.resolved.is_empty();
+    let has_waited = match audience {
+        Audience::AllBut(_) => {
+            // A firing that began after the flush needs another one to start its escalation.
+            let mut alerts = plan.notification.alerts.iter();
+            has_resolved || alerts.any(|copy| started_after(&copy.alert, plan.notification.tick))
+        }
+        Audience::FollowUp { revived, .. } => {
+            let may_repeat = !plan.hashes.firing.is_empty() && !is_first_member();
+            !revived.is_empty() || (has_resolved && !may_repeat)
+        }
+    };
+    has_waited || open.failures > 0 || dedup::is_anyone_behind(cx, plan)
+}

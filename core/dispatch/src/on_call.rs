@@ -1,0 +1,434 @@
+//! On-call: [acknowledgements](acknowledge), [escalations](escalator) and [heartbeats]. All three
+//! keep their records in the [`OnCallStore`], which the engine publishes after each call.
+
+pub mod acknowledge;
+pub(super) mod counts;
+pub mod escalate;
+mod escalator;
+pub mod evidence;
+pub mod false_alarms;
+mod heartbeats;
+pub mod hold;
+pub mod submissions;
+mod time_intervals;
+
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+
+pub use self::escalator::{Selection, escalates, select};
+
+use campana_base::{
+    id::{AlertId, GroupId},
+    time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
+};
+use campana_config::Config;
+use campana_model::{
+    alert::{
+        AlertBatch,
+        firing::{Cause, End, Evidence, POST_SPREAD, Status},
+    },
+    nflog::notified::next,
+    on_call::{
+        Acknowledgement, HeartbeatStatus, OnCallStore,
+        escalation::Count,
+        heartbeat::Judgement,
+        record::{Content, Id, Record},
+        store::Changed,
+    },
+    silence::Silence,
+};
+use campana_storage::history::detail::Detail;
+
+use self::{
+    escalator::{Escalator, Occasion},
+    heartbeats::{BeatSource, HeartbeatMonitor},
+};
+use crate::{context::Context, pipeline::Flush, state::StateRef};
+
+/// The timers of acknowledgements, escalations and heartbeats.
+#[derive(Debug, Default)]
+pub struct OnCall {
+    escalator: Escalator,
+    heartbeats: HeartbeatMonitor,
+    /// The alerts of heartbeats whose pages are to be withdrawn once they have resolved.
+    false_alarms: Vec<u64>,
+    /// When acknowledgements run out, with their IDs.
+    expiries: BTreeSet<(Timestamp, Arc<str>)>,
+    /// The alerts that were just acknowledged, whose pages are to be withdrawn.
+    acknowledged: Vec<u64>,
+    /// Whether steps wait for the state of the peers.
+    awaits_sync: bool,
+}
+
+/// Returns whether an acknowledgement or an escalation can affect any notification.
+#[inline]
+pub(super) fn is_in_use(records: &OnCallStore, config: &Config) -> bool {
+    !records.acknowledgements().is_empty() || has_steps(records, config)
+}
+
+/// Returns whether any alert can have a step.
+#[inline]
+pub(super) fn has_steps(records: &OnCallStore, config: &Config) -> bool {
+    config.step_schedule(records, Timestamp::EPOCH).has_steps()
+}
+
+/// Returns whether a peer's end of an acknowledged firing would win the merge against a resolution
+/// that this member saw before it.
+fn would_replace_earlier_resolution(theirs: End, own: End) -> bool {
+    let are_unsent = own.status == Status::Unsent && theirs.status == Status::Unsent;
+    let resolved_earlier = own.cause == Cause::Resolved && own.seen_at + POST_SPREAD < theirs.at;
+    are_unsent && resolved_earlier && own.rank() < theirs.rank()
+}
+
+/// Returns whether the start of a count has moved, or is back because its end was revoked.
+fn has_start_moved(old: &Count, new: &Count) -> bool {
+    let has_new_start = new.since.is_some() && new.since != old.since;
+    has_new_start && (old.since.is_some() || old.end != new.end)
+}
+
+/// Returns whether an end of the firing has stopped a running count.
+fn has_ended(old: &Count, new: &Count) -> bool {
+    old.since.is_some() && new.since.is_none() && old.end != new.end
+}
+
+impl OnCall {
+    /// Starts the timers after the state was restored.
+    pub fn start(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
+        let stopped_at = state.downtime.period().start;
+        for acknowledgement in records.acknowledgements().iter() {
+            if acknowledgement.ends_at > stopped_at {
+                self.expiries.insert((acknowledgement.ends_at, acknowledgement.id.clone()));
+            }
+        }
+        self.recheck(state.now.instant, records, state.config);
+        self.heartbeats.start(state, records);
+    }
+
+    /// Applies the active configuration after a reload.
+    pub fn configure(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
+        self.recheck(state.now.instant, records, state.config);
+        self.heartbeats.configure(state, records);
+    }
+
+    /// Writes the records that were delayed, before a shutdown.
+    pub fn stop(&mut self, now: Now, records: &mut OnCallStore) {
+        self.heartbeats.write_all(now, records);
+    }
+
+    pub fn deadline(&self, now: Now) -> Option<Deadline> {
+        let expiry = self.expiries.first().map(|(at, _)| now.instant + at.since(now.wall));
+        let expiry = expiry.map(|at| Deadline { at, reason: Reason::Group });
+        earliest_of([self.escalator.deadline(), self.heartbeats.deadline(), expiry])
+    }
+
+    /// Records whether this member has the state of its peers. Its overdue steps wait for that.
+    #[inline]
+    pub fn set_synced(
+        &mut self,
+        now: Instant,
+        is_synced: bool,
+        records: &OnCallStore,
+        config: &Config,
+    ) {
+        let was_waiting = core::mem::replace(&mut self.awaits_sync, !is_synced);
+        if was_waiting && is_synced {
+            self.recheck(now, records, config);
+        }
+    }
+
+    /// Checks the steps of all groups at the next timeout.
+    fn recheck(&mut self, now: Instant, records: &OnCallStore, config: &Config) {
+        if has_steps(records, config) {
+            self.escalator.recheck(now);
+        }
+    }
+
+    /// Merges a peer's record. Returns whether it was stored, and so is to be relayed.
+    pub fn merge(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        id: &Id,
+        record: Record,
+    ) -> bool {
+        let now = state.now;
+        let downtime = state.downtime.period();
+        match (id, &record.content) {
+            (Id::Heartbeat(..), _) => {
+                let wins = record.expires_at >= now.wall
+                    && records.get(id).is_none_or(|stored| record.wins_over(stored));
+                self.heartbeats.on_peer_record(now, id, &record, wins);
+            }
+            (Id::Sender(name, _), _) => self.heartbeats.on_peer_sender(state, name),
+            // A peer has seen the firing end while this member was down. It may not have known an
+            // acknowledgement or a message from just before the downtime, so those end here.
+            (Id::Count(hash, _), Content::Count(count)) => {
+                if let Some(end) = count.end
+                    && end.holds()
+                    && downtime.contains(&end.at)
+                {
+                    let later = downtime.start..Timestamp::MAX;
+                    let evidence = Evidence::Ended(end);
+                    records.update_acknowledgements(now.wall, *hash, evidence, &later);
+                    records.update_messages(now.wall, *hash, evidence, |_, _, message| {
+                        message.as_of < downtime.start
+                    });
+                    records.update_responders(now.wall, *hash, evidence, |_, responder| {
+                        responder.added_at < downtime.start
+                    });
+                }
+            }
+            // An acknowledged alert has ended twice, and the peer has seen only the second end. The
+            // start of the firing between the two would revoke that end and bring the
+            // acknowledgement back. So the first end is written again, and now outranks the peer's.
+            (
+                Id::AcknowledgedFiring(hash, acknowledgement),
+                Content::AcknowledgedFiring(theirs),
+            ) => {
+                if let Some(own) = records.acknowledgements().end_by_id(acknowledgement, *hash)
+                    && would_replace_earlier_resolution(*theirs, own)
+                {
+                    let end =
+                        Content::AcknowledgedFiring(End { seen_at: next(theirs.seen_at), ..own });
+                    records.write(now.wall, id.clone(), record.expires_at, end);
+                    return false;
+                }
+            }
+            _ => {}
+        }
+        records.merge(now.wall, id, record, &downtime)
+    }
+
+    /// Adjusts the timers to a record that was written.
+    pub fn on_changed(
+        &mut self,
+        now: Now,
+        config: &Config,
+        records: &OnCallStore,
+        changed: &Changed,
+        new: &Content,
+    ) {
+        match (&changed.id, &changed.old, new) {
+            (_, old, Content::Acknowledgement(new)) => {
+                if let Some(Content::Acknowledgement(old)) = old {
+                    self.expiries.remove(&(old.ends_at, old.id.clone()));
+                } else {
+                    if now.wall < new.ends_at {
+                        self.expiries.insert((new.ends_at, new.id.clone()));
+                    }
+                    self.acknowledged.extend(&*new.alerts);
+                }
+                if has_steps(records, config) {
+                    self.escalator.recheck_alerts(now.instant, &new.alerts);
+                }
+            }
+            (_, _, Content::ManualEscalation(new)) => {
+                let hashes = Vec::from_iter(new.moves.iter().map(|(hash, _)| *hash));
+                self.escalator.recheck_alerts(now.instant, &hashes);
+            }
+            (_, _, Content::Override(_)) => self.recheck(now.instant, records, config),
+            (Id::Responder(hash, _), _, Content::Responder(new)) if new.is_active() => {
+                self.escalator.recheck_alerts(now.instant, &[*hash]);
+            }
+            (Id::AcknowledgedFiring(hash, _), ..) => {
+                self.escalator.recheck_soon(now.instant, *hash)
+            }
+            (Id::Count(hash, _), Some(Content::Count(old)), Content::Count(new))
+                if has_start_moved(old, new) =>
+            {
+                self.escalator.recheck_soon(now.instant, *hash);
+            }
+            // A manual escalation has started the count, so a step is due before the next flush.
+            (Id::Count(hash, _), _, Content::Count(Count { since: Some(since), .. }))
+                if records.manual_escalations().since(*hash, *since).next().is_some() =>
+            {
+                self.escalator.recheck_alerts(now.instant, &[*hash]);
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks an alert whose count has ended. If the end comes from a peer, the alert may already
+    /// be firing again here.
+    pub fn on_changed_in_cluster(&mut self, now: Now, changed: &Changed, new: &Content) {
+        if let (Id::Count(hash, _), Some(Content::Count(old)), Content::Count(new)) =
+            (&changed.id, &changed.old, new)
+            && has_ended(old, new)
+        {
+            self.escalator.recheck_soon(now.instant, *hash);
+        }
+    }
+
+    /// Takes the alerts that were acknowledged since the last call.
+    #[inline]
+    pub fn take_acknowledged(&mut self) -> Option<Vec<u64>> {
+        (!self.acknowledged.is_empty()).then(|| core::mem::take(&mut self.acknowledged))
+    }
+
+    /// Takes the next acknowledgement whose duration has run out.
+    pub fn pop_expired(
+        &mut self,
+        now: Timestamp,
+        records: &OnCallStore,
+    ) -> Option<Arc<Acknowledgement>> {
+        let (ends_at, _) = self.expiries.first()?;
+        if *ends_at > now {
+            return None;
+        }
+        let (_, id) = self.expiries.pop_first()?;
+        records.acknowledgements().get(&id).cloned()
+    }
+}
+
+// Escalations.
+impl OnCall {
+    /// Updates the escalations of a group at its flush, and records the ends of its `resolved`
+    /// alerts. Returns the alerts for the receivers of all its steps.
+    #[inline]
+    pub fn on_flush<'c>(
+        &mut self,
+        cx: &mut Context<'_>,
+        config: &'c Config,
+        group: GroupId,
+        flush: &Flush<'_>,
+        resolved: &[(AlertId, Timestamp)],
+    ) -> Vec<Selection<'c>> {
+        if !cx.records.is_empty() {
+            let state = &cx.state;
+            // A time interval that mutes the whole flush keeps the closing alerts in their group,
+            // but their firings have ended all the same.
+            let kept: &[AlertId] = if flush.alerts.is_empty() { &flush.closing } else { &[] };
+            let ended = resolved.iter().map(|(id, _)| id).chain(kept);
+            for id in ended.filter(|id| !state.is_kept_by_peer(**id)) {
+                evidence::on_resolved(cx.records, state.now.wall, state.alert(*id), state.downtime);
+            }
+        }
+        if !escalates(&cx.state, cx.records, group) {
+            return Vec::new();
+        }
+        self.escalator.evaluate(cx, config, group, flush, Occasion::Flush)
+    }
+
+    /// Checks the steps of an alert that fires again. If the last evaluation of its group found the
+    /// alert resolved, no timer is set for them.
+    pub fn on_refired(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
+        self.escalator.check_groups(state, records, id);
+    }
+
+    /// Checks the steps of a new alert whose count is running, as it is after a lost disk.
+    pub fn on_new(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
+        let hash = state.alert(id).nflog_hash;
+        if records.responders().of(hash).any(|(_, responder)| responder.is_active()) {
+            // The request has overtaken the post, and its page does not wait for `group_wait`.
+            self.escalator.recheck_soon(state.now.instant, hash);
+        } else if records.counts(hash).any(|(_, count, _)| count.since.is_some()) {
+            self.escalator.check_groups(state, records, id);
+        }
+    }
+
+    /// Returns whether any group may have a step due.
+    pub fn has_due_steps(&self, now: Instant) -> bool {
+        self.escalator.deadline().is_some_and(|deadline| deadline.at <= now)
+    }
+
+    /// Takes the next group that may have a step due.
+    pub fn pop_due(&mut self, state: &mut StateRef<'_>, records: &OnCallStore) -> Option<GroupId> {
+        self.escalator.pop_due(state, records)
+    }
+
+    /// Returns the alerts for the receivers of a group's overdue steps, between two flushes.
+    pub fn overdue_steps<'c>(
+        &mut self,
+        cx: &mut Context<'_>,
+        config: &'c Config,
+        group: GroupId,
+        preview: &Flush<'_>,
+    ) -> Vec<Selection<'c>> {
+        self.escalator.evaluate(cx, config, group, preview, Occasion::Timer)
+    }
+
+    /// Restarts the escalations of an alert that these silences muted until they `ended`.
+    pub fn on_unmuted<'a>(
+        &mut self,
+        state: &mut StateRef<'_>,
+        records: &mut OnCallStore,
+        id: AlertId,
+        ended: impl Iterator<Item = &'a Silence>,
+    ) {
+        // A silence that was expired before its start has muted nothing.
+        let ends = ended
+            .filter(|silence| silence.starts_at < silence.ends_at)
+            .map(|silence| silence.ends_at);
+        if let Some(at) = ends.max() {
+            self.escalator.on_unmuted(state, records, id, at);
+        }
+    }
+}
+
+// Heartbeats.
+impl OnCall {
+    /// Records the beats in a post of alerts. Returns the resolutions to post.
+    pub fn on_posted(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        batch: &AlertBatch,
+    ) -> AlertBatch {
+        let heartbeats = &state.config.extensions().heartbeats;
+        let mut posts = AlertBatch::new();
+        for index in HeartbeatMonitor::beats_in(heartbeats, batch, state) {
+            self.heartbeats.on_beat(state, records, index, &BeatSource::Alert, &mut posts);
+        }
+        posts
+    }
+
+    /// Applies a report, and adds the changes of alerts to `posts`. Returns whether it has cleared
+    /// the failure of an unlisted sender.
+    pub fn on_report(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        judgement: &Judgement,
+        posts: &mut AlertBatch,
+    ) -> bool {
+        self.heartbeats.on_report(state, records, judgement, posts)
+    }
+
+    /// Handles up to `count` timers of heartbeats. Returns the alerts to post, or `None` if no
+    /// timer is due. A new alert waits until the cluster `is_settled`.
+    pub fn check_heartbeats(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        is_settled: bool,
+        count: usize,
+    ) -> Option<AlertBatch> {
+        let is_due =
+            self.heartbeats.deadline().is_some_and(|deadline| deadline.at <= state.now.instant);
+        is_due.then(|| self.heartbeats.due(state, records, is_settled, count))
+    }
+
+    /// Notes the alert of a heartbeat that a peer's beat is about to resolve, as a false alarm.
+    pub fn add_false_alarm(&mut self, hash: u64) {
+        self.false_alarms.push(hash);
+    }
+
+    /// Takes the false alarms, unless timers of heartbeats have yet to resolve them.
+    pub fn take_false_alarms(&mut self, now: Instant) -> Vec<u64> {
+        let is_due = self.heartbeats.deadline().is_some_and(|deadline| deadline.at <= now);
+        if is_due { Vec::new() } else { core::mem::take(&mut self.false_alarms) }
+    }
+
+    pub fn heartbeat_statuses(&self) -> Arc<Vec<HeartbeatStatus>> {
+        self.heartbeats.statuses()
+    }
+
+    /// Takes the long gaps between beats, for history.
+    pub fn take_beat_gaps(&mut self) -> Vec<Detail> {
+        self.heartbeats.take_gaps()
+    }
+
+    /// Stops monitoring heartbeats for good: beats are ignored, and no alert is raised or resolved.
+    pub fn disable_heartbeats(&mut self) {
+        self.heartbeats.disable();
+    }
+}

@@ -1,0 +1,117 @@
+//! Decides for how long an alert that was posted once keeps firing: until somebody has reacted, or
+//! the last step of the first round is due.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use campana_base::{id::AlertId, time::Timestamp};
+use campana_model::{alert::Entry, route::Route};
+
+use super::counts::has_ended_at_peer;
+use crate::{
+    context::Context,
+    state::single_posts::{CHECK_LEAD, Check, SAME_POST_WITHIN, SinglePost, Stage},
+};
+
+/// How long an alert keeps firing once its last step is due, so that the step becomes pending.
+const SUBMISSION_TIME: Duration = Duration::from_secs(2);
+
+/// How often an alert checks whether this member has the state of its peers, and may send steps.
+pub const READINESS_RECHECK: Duration = Duration::from_secs(1);
+
+/// The longest time between two checks. A pause is noticed only by an end within the next hour.
+const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(50 * 60);
+
+/// Returns the next check of a single post, or `None` if it is to expire like any alert.
+pub fn next_check(cx: &mut Context<'_>, id: AlertId, post: &SinglePost) -> Option<Check> {
+    let now = cx.state.now.wall;
+    let config = cx.state.config;
+    let entry = cx.state.alert(id);
+    let routes = entry.routes.iter().map(|route| config.tree.route(*route));
+    let mut routes = Vec::from_iter(routes.filter(|route| first_round(cx, route, entry).is_some()));
+    let stage = post.check.stage;
+    if routes.is_empty() || (stage == Stage::New && was_notified_before(cx, &routes, entry, post)) {
+        return None;
+    }
+    if stage == Stage::New && !cx.is_synced {
+        return Some(Check { at: now + READINESS_RECHECK, stage });
+    }
+    let first_check = entry.valid_until() - CHECK_LEAD;
+    if matches!(stage, Stage::New | Stage::Valid) && now < first_check {
+        return Some(Check { at: first_check, stage: Stage::Valid });
+    }
+
+    if cx.records.acknowledgements().covers(entry.nflog_hash, now) {
+        return None;
+    }
+    routes.retain(|route| {
+        let count = cx.records.count(&route.receiver, entry.nflog_hash).unwrap_or_default();
+        count.since.is_some() || !has_ended_at_peer(entry, count)
+    });
+    routes
+        .retain(|route| !cx.state.mute(route, now, Vec::from([id]), Vec::new()).alerts.is_empty());
+    if routes.is_empty() {
+        return None;
+    }
+
+    let entry = cx.state.alert(id);
+    let last_step = routes.iter().filter_map(|route| last_step_ahead(cx, route, entry)).max();
+    let may_send_steps = cx.is_synced
+        && cx.state.hold(entry).is_none()
+        && cx.state.groups.start_at() <= cx.state.now.instant;
+    let (at, stage) = match (last_step, stage) {
+        (Some(due_at), _) => (due_at.min(now + CHECK_INTERVAL_MAX), Stage::Held),
+        (None, _) if !may_send_steps => (now + READINESS_RECHECK, Stage::Held),
+        (None, Stage::Escalated(since)) => (since + SUBMISSION_TIME, stage),
+        (None, _) => (now + SUBMISSION_TIME, Stage::Escalated(now)),
+    };
+    (now < at).then_some(Check { at, stage })
+}
+
+/// Returns the `after` of the last step in the first round of an alert's escalations on a route.
+fn first_round(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Duration> {
+    let steps = &cx.state.config.extensions().steps;
+    let afters = steps.matching(&route.receiver, &entry.alert.labels).flat_map(|escalation| {
+        // The step at the end of the period begins the second round.
+        let afters = escalation.steps.iter().map(|step| step.after);
+        afters.filter(|after| escalation.repeat.is_none_or(|period| *after < period))
+    });
+    afters.max()
+}
+
+/// Returns when the last step of the first round is due, unless that has passed. Before the count
+/// has started, that is an estimate.
+fn last_step_ahead(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Timestamp> {
+    let now = cx.state.now.wall;
+    let steps = cx.schedule().counted_steps(&route.receiver, entry.nflog_hash, &entry.alert);
+    if steps.is_empty() {
+        return Some(now + first_round(cx, route, entry)?.max(READINESS_RECHECK));
+    }
+    let first_round = steps.iter().filter(|step| !step.is_repeat).map(|step| step.due_at);
+    first_round.max().filter(|due_at| now < *due_at)
+}
+
+/// Returns whether the log shows that an alert fired before this post, which is then one of many.
+fn was_notified_before(
+    cx: &Context<'_>,
+    routes: &[&Route],
+    entry: &Entry,
+    post: &SinglePost,
+) -> bool {
+    let hash = entry.nflog_hash;
+    let is_earlier = |at: Timestamp| at + SAME_POST_WITHIN < post.posted_at;
+    let mut counts = routes.iter().filter_map(|route| cx.records.count(&route.receiver, hash));
+    if counts.any(|count| count.since.is_some_and(is_earlier)) {
+        return true;
+    }
+    // One integration that has got a resolution proves that the notified firing is over.
+    let keys = cx.log.alert_keys(cx.state.config, entry);
+    let keys = keys.filter(|key| routes.iter().any(|route| route.receiver == key.receiver));
+    let mut logged = keys.filter_map(|key| Some((cx.log.get(&key)?, key))).peekable();
+    logged.peek().is_some()
+        && logged.all(|(logged, key)| {
+            logged.fires(hash)
+                && is_earlier(logged.sent_at(hash))
+                && !cx.log.has_departed(&key, hash)
+        })
+}

@@ -1,0 +1,171 @@
+//! The alerts that were posted once and without an end, and whose ends move so that they escalate.
+//! `on_call/hold.rs` decides for how long.
+//!
+//! Only the moved end is stored. A start takes every firing alert without an end for such a post,
+//! and the first check drops those that were notified before their last post.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use core::time::Duration;
+
+use campana_base::{id::AlertId, time::Timestamp};
+use campana_model::alert::{Entry, Watch};
+
+use super::State;
+
+/// Posts within this time count as one: a sender retries, or posts to each member in turn.
+pub(crate) const SAME_POST_WITHIN: Duration = Duration::from_secs(10);
+
+/// How far the end of an alert stays ahead of its next check, so that neither a reader nor a
+/// restart finds it expired.
+pub(crate) const CHECK_LEAD: Duration = Duration::from_secs(4);
+
+/// The single posts, and the times of their checks.
+#[derive(Debug, Default)]
+pub struct SinglePosts {
+    by_alert: BTreeMap<AlertId, SinglePost>,
+    checks: BTreeSet<(Timestamp, AlertId)>,
+}
+
+/// The state of an alert that was posted once.
+#[derive(Clone, Copy, Debug)]
+pub struct SinglePost {
+    pub(crate) posted_at: Timestamp,
+    pub check: Check,
+    extension: Option<Extension>,
+}
+
+/// The next check of a single post.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Check {
+    pub at: Timestamp,
+    pub stage: Stage,
+}
+
+/// How far a single post has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stage {
+    /// It has yet to be compared with the log of the cluster.
+    New,
+    /// It has not reached its own end.
+    Valid,
+    /// It fires only because a step is ahead.
+    Held,
+    /// Its last step has been due since this time.
+    Escalated(Timestamp),
+}
+
+/// A moved end.
+#[derive(Clone, Copy, Debug)]
+struct Extension {
+    from: Timestamp,
+    to: Timestamp,
+}
+
+impl SinglePost {
+    /// Returns the end that the alert would have without the hold. A post or a pause that has
+    /// changed the end since the extension has given it a new one.
+    fn own_end(&self, entry: &Entry) -> Timestamp {
+        let end = entry.alert.ends_at.at;
+        self.extension.filter(|moved| moved.to == end).map_or(end, |moved| moved.from)
+    }
+}
+
+impl SinglePosts {
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.by_alert.is_empty()
+    }
+
+    pub fn get(&self, id: AlertId) -> Option<SinglePost> {
+        self.by_alert.get(&id).copied()
+    }
+
+    /// Returns the next check, with its alert.
+    #[inline]
+    pub fn next(&self) -> Option<(Timestamp, AlertId)> {
+        self.checks.first().copied()
+    }
+
+    /// Adds an alert, which is checked at once.
+    pub(super) fn add(&mut self, now: Timestamp, id: AlertId, posted_at: Timestamp) {
+        let check = Check { at: now, stage: Stage::New };
+        self.put(id, SinglePost { posted_at, check, extension: None });
+    }
+
+    /// Takes another post without an end, and returns whether it counts as the same one.
+    pub(super) fn on_post(&mut self, now: Timestamp, id: AlertId) -> bool {
+        let same = self.get(id).filter(|post| now.since(post.posted_at) <= SAME_POST_WITHIN);
+        if let Some(post) = same {
+            let check = Check { at: now, ..post.check };
+            self.put(id, SinglePost { check, extension: None, ..post });
+        }
+        same.is_some()
+    }
+
+    pub(super) fn remove(&mut self, id: AlertId) -> Option<SinglePost> {
+        let post = self.by_alert.remove(&id)?;
+        self.checks.remove(&(post.check.at, id));
+        Some(post)
+    }
+
+    fn put(&mut self, id: AlertId, post: SinglePost) {
+        self.remove(id);
+        self.by_alert.insert(id, post);
+        self.checks.insert((post.check.at, id));
+    }
+}
+
+impl State {
+    pub const fn single_posts(&self) -> &SinglePosts {
+        &self.single_posts
+    }
+
+    /// Keeps a single post firing beyond its next check. Returns whether that has moved its end.
+    pub fn hold_post(&mut self, now: Timestamp, id: AlertId, check: Check) -> bool {
+        let mut post = self.single_posts.get(id).expect("the caller has found it");
+        let entry = self.alerts.get(id).expect("a single post goes with its alert");
+        let to = check.at + CHECK_LEAD;
+        let moves = entry.alert.ends_at.at < to;
+        if moves {
+            post.extension = Some(Extension { from: post.own_end(entry), to });
+            self.downtime.move_end(now, &mut self.alerts, id, to);
+        }
+        self.single_posts.put(id, SinglePost { check, ..post });
+        moves
+    }
+
+    /// Lets a single post expire like any alert. Returns whether that has moved its end.
+    pub fn release_post(&mut self, now: Timestamp, id: AlertId) -> bool {
+        let Some(post) = self.single_posts.remove(id) else { return false };
+        let entry = self.alerts.get_mut(id).expect("a single post goes with its alert");
+        entry.watch = Watch::None;
+        let end = post.own_end(entry).max(now);
+        let moves = end < entry.alert.ends_at.at;
+        if moves {
+            self.downtime.move_end(now, &mut self.alerts, id, end);
+        }
+        moves
+    }
+
+    /// Holds the single posts again after a start or a pause, until their checks. Returns whether
+    /// any end moved.
+    pub(super) fn resume_single_posts(&mut self) -> bool {
+        let now = self.downtime.resumed_at();
+        let mut has_moved = false;
+        for (id, post) in self.single_posts.by_alert.clone() {
+            let entry = self.alerts.get_mut(id).expect("a single post goes with its alert");
+            if entry.restored.at_stop.was_muted() {
+                has_moved |= self.release_post(now, id);
+                continue;
+            }
+            entry.watch = Watch::SinglePost;
+            let stage = match post.check.stage {
+                // The pause may have come before the step was submitted.
+                Stage::Escalated(_) => Stage::Held,
+                stage => stage,
+            };
+            has_moved |= self.hold_post(now, id, Check { at: now, stage });
+        }
+        has_moved
+    }
+}

@@ -1,0 +1,146 @@
+//! People, schedules and `on_call` receivers, as the configuration gives them.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    vec::Vec,
+};
+use core::ops::Range;
+
+use campana_base::time::Timestamp;
+
+use super::{OverrideError, absence::Absences, reach::Channel, rotation::Rotation};
+use crate::interval::Location;
+
+/// Somebody who can be on call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Person {
+    /// The unique name, which is free text.
+    pub name: Arc<str>,
+    /// The receiver of each channel.
+    pub via: BTreeMap<Arc<str>, Arc<str>>,
+    /// The time zone that defines their nights in reports.
+    pub location: Option<Location>,
+    /// When they are away, in seconds since 1970 on the clock of each schedule.
+    pub away: Vec<Range<i64>>,
+}
+
+/// The rotations of a team. A [`Roster`](super::Roster) says who is on call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OnCallSchedule {
+    /// The unique name, which needs no escaping in a URL.
+    pub name: Arc<str>,
+    /// The time zone of its handoffs.
+    pub location: Location,
+    /// The receiver that is notified while nobody is on call.
+    pub fallback: Arc<str>,
+    /// The channel on which a person gets a message when their shift begins.
+    pub handoff_via: Option<Arc<str>>,
+    pub rotations: Vec<Rotation>,
+    /// The channels that a person needs to be on call.
+    pub channels: BTreeSet<Arc<str>>,
+    pub absences: Absences,
+}
+
+/// The `on_call` key of a receiver.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OnCallTarget {
+    /// The name of the schedule.
+    pub schedule: Arc<str>,
+    /// The name of the channel.
+    pub via: Arc<str>,
+    /// Whether it selects the next person instead of the one on call.
+    pub next: bool,
+}
+
+/// The people, schedules and `on_call` receivers of a configuration.
+#[derive(Clone, Debug, Default)]
+pub struct Schedules {
+    pub people: BTreeMap<Arc<str>, Person>,
+    pub schedules: BTreeMap<Arc<str>, OnCallSchedule>,
+    pub targets: BTreeMap<Arc<str>, OnCallTarget>,
+    /// The person of each receiver that is a channel; `None` if several people share it.
+    pub owners: BTreeMap<Arc<str>, Option<Arc<str>>>,
+    pub channels: BTreeMap<Arc<str>, Channel>,
+}
+
+impl OnCallSchedule {
+    /// Returns the names of the people in its rotations.
+    pub fn members(&self) -> BTreeSet<&Arc<str>> {
+        self.rotations.iter().flat_map(|rotation| &rotation.people).collect()
+    }
+
+    /// Returns when a rotation has ended for good: by its `until`, or because a later one replaces
+    /// it.
+    pub fn end_of_rotation(&self, index: usize) -> Option<Timestamp> {
+        let (own, later) = (&self.rotations[index], &self.rotations[index + 1..]);
+        let successors = later.iter().filter(|other| other.replaces(own));
+        successors.map(|successor| successor.handoff(0)).chain(own.until).min()
+    }
+}
+
+impl Schedules {
+    /// Returns whether there are no schedules.
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.schedules.is_empty()
+    }
+
+    /// Returns the schedules, sorted by name.
+    pub fn iter(&self) -> impl Iterator<Item = &OnCallSchedule> {
+        self.schedules.values()
+    }
+
+    /// Returns the schedule with this name.
+    pub fn get(&self, name: &str) -> Option<&OnCallSchedule> {
+        self.schedules.get(name)
+    }
+
+    /// Returns the people, sorted by name.
+    pub fn people(&self) -> impl Iterator<Item = &Person> {
+        self.people.values()
+    }
+
+    /// Returns the person with this name.
+    pub fn person(&self, name: &str) -> Option<&Person> {
+        self.people.get(name)
+    }
+
+    /// Returns the name of the only person who has a receiver as a channel.
+    #[inline]
+    pub fn owner(&self, receiver: &str) -> Option<&Arc<str>> {
+        self.owners.get(receiver)?.as_ref()
+    }
+
+    /// Returns the `on_call` key of a receiver.
+    #[inline]
+    pub fn target(&self, receiver: &str) -> Option<&OnCallTarget> {
+        if self.targets.is_empty() { None } else { self.targets.get(receiver) }
+    }
+
+    /// Returns the schedule that the `on_call` key of a receiver names.
+    pub fn schedule_of(&self, receiver: &str) -> Option<&OnCallSchedule> {
+        self.get(&self.target(receiver)?.schedule)
+    }
+
+    /// Checks that a person can take a shift of a schedule.
+    ///
+    /// # Errors
+    /// The person is unknown, or lacks a channel that the schedule uses.
+    pub fn check_person(&self, schedule: &OnCallSchedule, name: &str) -> Result<(), OverrideError> {
+        let person = self.person(name).ok_or_else(|| OverrideError::UnknownPerson(name.into()))?;
+        match schedule.channels.iter().find(|channel| !person.via.contains_key(*channel)) {
+            Some(channel) => Err(OverrideError::NoChannel(name.into(), channel.clone())),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the receivers that the `on_call` key of a receiver can select. An override may name
+    /// anybody, so they include the channels of people outside of the rotations.
+    pub fn candidates(&self, receiver: &str) -> impl Iterator<Item = &Arc<str>> {
+        self.target(receiver).into_iter().flat_map(|target| {
+            let channels = self.people().filter_map(|person| person.via.get(&target.via));
+            channels.chain(self.get(&target.schedule).map(|schedule| &schedule.fallback))
+        })
+    }
+}

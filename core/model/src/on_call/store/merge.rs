@@ -1,0 +1,172 @@
+//! The rules for merging a peer's record into the store.
+//!
+//! [`OnCallStore::merge`] is the list of rules, and [`join`] has one more for each kind of record.
+
+use alloc::sync::Arc;
+use core::{cmp::max_by_key, ops::Range};
+
+use campana_base::time::Timestamp;
+
+use super::OnCallStore;
+use crate::{
+    alert::firing::POST_SPREAD,
+    nflog::notified::next,
+    on_call::{
+        escalation::Count,
+        record::{Content, Id, ON_CALL_RETENTION, Record},
+    },
+};
+
+/// How two versions of a record combine.
+enum Join {
+    /// The later one wins, as in the notification log.
+    LaterWins,
+    /// The stored one stays.
+    OwnStays,
+    /// Their contents decide, whichever is later.
+    Merged {
+        content: Content,
+        /// Whether the peer's version lacks something that all members must have.
+        corrects_peer: bool,
+    },
+}
+
+impl OnCallStore {
+    /// Merges a peer's record. `downtime` is the last time in which this member did not run.
+    /// Returns whether the record was stored as it is, and so is to be relayed.
+    pub fn merge(
+        &mut self,
+        now: Timestamp,
+        id: &Id,
+        theirs: Record,
+        downtime: &Range<Timestamp>,
+    ) -> bool {
+        // 1. An expired record is dropped, or members would bring back what each other has swept.
+        if theirs.expires_at < now {
+            return false;
+        }
+
+        // 2. The content of an expired version no longer counts, even if no sweep has removed it.
+        let Some(own) = self.get(id).filter(|stored| stored.expires_at > now) else {
+            return self.put(id.clone(), theirs, false);
+        };
+
+        // 3. The kind of the record decides how two versions combine.
+        let (merged, corrects_peer) = match join(now, own, &theirs, downtime) {
+            Join::LaterWins => return self.put(id.clone(), theirs, false),
+            Join::OwnStays => return false,
+            Join::Merged { content, corrects_peer } => (content, corrects_peer),
+        };
+        let is_newer = theirs.wins_over(own);
+        let is_concurrent = are_concurrent_counts(now, own, &theirs);
+        let changes_own = merged != own.content;
+
+        // 4. The peer's version has the result already, so no member needs another one.
+        if merged == theirs.content && (is_newer || is_concurrent && changes_own) {
+            self.replace(id.clone(), theirs, false);
+            return true;
+        }
+
+        // 5. The result gets a version after both. The peer's would otherwise win wherever records
+        // are merely passed on.
+        if changes_own || corrects_peer && is_newer && !is_concurrent {
+            let at = next(own.timestamp.max(theirs.timestamp));
+            let expires_at = self.expiry_of(&merged, own.expires_at.max(theirs.expires_at), now);
+            self.write(at, id.clone(), expires_at, merged);
+        }
+        false
+    }
+
+    /// Returns the expiry of merged content, given the `latest` one of the two versions.
+    fn expiry_of(&self, merged: &Content, latest: Timestamp, now: Timestamp) -> Timestamp {
+        let Content::Count(count) = merged else { return latest };
+        match count.since {
+            // A stopped count must not inherit the long life of the running one.
+            None => latest.min(now + self.retention),
+            // A running count must last until its next renewal.
+            Some(_) => latest.max(now + ON_CALL_RETENTION / 2),
+        }
+    }
+}
+
+/// Combines two versions of a record by the rule of its kind.
+fn join(now: Timestamp, own: &Record, theirs: &Record, downtime: &Range<Timestamp>) -> Join {
+    let merged = |content: Content| {
+        let corrects_peer = content != theirs.content;
+        Join::Merged { content, corrects_peer }
+    };
+    match (&own.content, &theirs.content) {
+        (Content::Count(own), Content::Count(other)) => join_counts(now, *own, *other, downtime),
+        // An unreadable version must not stop an escalation.
+        (Content::Count(_), _) => Join::OwnStays,
+        // A peer that has read the same reply later must not bring its acknowledgement back.
+        (Content::Acknowledgement(_), _) if has_ended_same_reply(own, theirs) => {
+            merged(own.content.clone())
+        }
+        // Each member may have read other receipts. A message that one has stopped following stays
+        // ended.
+        (Content::Message(own), Content::Message(other)) => {
+            let both = own.as_ref().zip(other.as_ref());
+            merged(Content::Message(both.map(|(own, other)| Arc::new(own.merge(other)))))
+        }
+        // An end whose resolution was sent is final. Otherwise the newer evidence wins, whichever
+        // member wrote last.
+        (Content::AcknowledgedFiring(own), Content::AcknowledgedFiring(other)) => {
+            merged(Content::AcknowledgedFiring(max_by_key(*own, *other, |end| end.rank())))
+        }
+        // The end of an earlier firing must not undo a later request.
+        (Content::Responder(own), Content::Responder(other)) => {
+            merged(Content::Responder(max_by_key(*own, *other, |responder| responder.rank())))
+        }
+        // Each version replaces the whole record, or one of the two is unreadable. The engine
+        // merges the signs of its heartbeats itself, with `Sign::merge`.
+        (
+            Content::Acknowledgement(_)
+            | Content::AcknowledgedFiring(_)
+            | Content::Handoff(..)
+            | Content::Heartbeat(_)
+            | Content::ManualEscalation(_)
+            | Content::Message(_)
+            | Content::Notice
+            | Content::Override(_)
+            | Content::Responder(_)
+            | Content::Sender(_)
+            | Content::ShortenedSilence(_)
+            | Content::Unknown,
+            _,
+        ) => Join::LaterWins,
+    }
+}
+
+/// Each member keeps its own count, so a peer is corrected only by what it would adopt.
+fn join_counts(now: Timestamp, own: Count, other: Count, downtime: &Range<Timestamp>) -> Join {
+    let merged = own.merge(other, now, downtime);
+    let has_earlier_start = other.since.is_some() && other.adopts(merged);
+    let has_later_end = merged.end_rank() > other.end_rank();
+    Join::Merged {
+        content: Content::Count(merged),
+        corrects_peer: has_earlier_start || has_later_end,
+    }
+}
+
+/// Returns whether two members have each made an acknowledgement of one reply, and somebody has
+/// ended this member's.
+fn has_ended_same_reply(own: &Record, theirs: &Record) -> bool {
+    let (Content::Acknowledgement(first), Content::Acknowledgement(second)) =
+        (&own.content, &theirs.content)
+    else {
+        return false;
+    };
+    let was_rewritten = own.timestamp > first.starts_at;
+    first.starts_at != second.starts_at && was_rewritten && first.ends_at < second.ends_at
+}
+
+/// Returns whether two members have just started, or just stopped, the same count. Each then gets
+/// the versions of the others, so they agree on one without writing another.
+fn are_concurrent_counts(now: Timestamp, own: &Record, theirs: &Record) -> bool {
+    let (Content::Count(first), Content::Count(second)) = (&own.content, &theirs.content) else {
+        return false;
+    };
+    first.since.is_some() == second.since.is_some()
+        && now.since(own.timestamp.min(theirs.timestamp)) < POST_SPREAD
+}

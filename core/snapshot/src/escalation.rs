@@ -1,0 +1,248 @@
+//! The progress of escalations: the next step of an alert, and the steps that were delivered.
+
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+
+use campana_base::{
+    id::{AlertId, RouteId},
+    time::Timestamp,
+};
+use campana_model::{
+    alert::{Entry, firing},
+    group::Group,
+    on_call::{DueStep, Duty, ManualEscalation, escalation},
+    route::Route,
+};
+
+use crate::{AlertFilter, Scratch, View};
+
+impl View {
+    /// Returns whether an alert is silenced, inhibited, or muted on all of its routes. Its
+    /// [steps](Self::escalation_steps) show that only after its next flush.
+    pub fn is_escalation_muted(&self, id: AlertId, entry: &Entry, now: Timestamp) -> bool {
+        let is_muted = |id| !self.config.muted_by(self.config.tree.route(id), now).is_empty();
+        self.muting(entry, now, &mut Scratch::default()).is_muted()
+            || self.routes(id, entry).iter().copied().all(is_muted)
+    }
+
+    /// Returns the earliest step of some alerts that is not due yet. The count of a new alert is
+    /// taken to start at the next flush of its group.
+    pub fn next_step(&self, alerts: &[AlertId], now: Timestamp) -> Option<DueStep> {
+        let schedule = self.schedule(now);
+        if self.config.extensions().escalations.is_empty() {
+            return None;
+        }
+        let source = |route| &self.config.tree.route(route).receiver;
+        let (mut next, mut uncounted) = (None::<DueStep>, Vec::new());
+        let mut offer = |id, entry, step: DueStep| {
+            let is_earlier = next.as_ref().is_none_or(|it| step.due_at < it.due_at);
+            if step.due_at > now && is_earlier && !self.is_escalation_muted(id, entry, now) {
+                next = Some(step);
+            }
+        };
+        let firing = |id: AlertId| self.alerts.get(id.0).filter(|it| !it.alert.is_resolved(now));
+        for (id, entry) in alerts.iter().filter_map(|id| Some((*id, firing(*id)?))) {
+            let steps = self.escalation_steps(id, entry, now);
+            let escalates =
+                |route| schedule.configured(source(route), &entry.alert).next().is_some();
+            if steps.iter().all(|step| step.is_responder)
+                && self.routes(id, entry).iter().copied().any(escalates)
+                && !self.is_escalation_muted(id, entry, now)
+            {
+                uncounted.push(id);
+            }
+            steps.into_iter().for_each(|step| offer(id, entry, step));
+        }
+        uncounted.sort_unstable();
+        for (_, group) in self.groups.iter().take_while(|_| !uncounted.is_empty()) {
+            let members = group.members.iter().filter(|id| uncounted.binary_search(id).is_ok());
+            for (id, entry) in members.filter_map(|id| Some((*id, firing(*id)?))) {
+                let flush = self.wall_at(group.next_flush).max(now);
+                let since =
+                    self.acknowledgement(entry, now).map_or(flush, |it| it.ends_at.max(flush));
+                for step in schedule.configured(source(group.route), &entry.alert) {
+                    offer(id, entry, DueStep::new(&step.receiver, since, step.after));
+                }
+            }
+        }
+        next
+    }
+
+    /// Returns the receivers that a manual escalation of a firing alert would notify, given its
+    /// `author` if that is known.
+    pub fn next_by_hand(
+        &self,
+        id: AlertId,
+        entry: &Entry,
+        author: Option<&str>,
+        now: Timestamp,
+    ) -> Vec<Arc<str>> {
+        if self.config.extensions().escalations.is_empty() {
+            return Vec::new();
+        }
+        let routes = self.routes(id, entry);
+        let routes = routes.iter().map(|it| self.config.tree.route(*it));
+        let sources = routes.filter(|it| self.config.muted_by(it, now).is_empty());
+        // Only a new alert under `per: group` looks at its group, which takes a search.
+        let members = |route: RouteId| {
+            let group = self
+                .groups
+                .iter()
+                .filter(move |it| it.1.route == route && it.1.members.binary_search(&id).is_ok());
+            group.take(1).flat_map(|it| it.1.members.iter()).filter_map(|it| self.alerts.get(it.0))
+        };
+        let sources = sources.map(|it| (&it.receiver, move || members(it.id)));
+        let next = self.schedule(now).next_by_hand(sources, entry.nflog_hash, &entry.alert, author);
+        next.filter(|_| !self.is_escalation_muted(id, entry, now))
+            .map(|it| it.0)
+            .unwrap_or_default()
+    }
+
+    /// Returns the manual escalations of an alert from a time on, oldest first.
+    pub fn manual_escalations(
+        &self,
+        entry: &Entry,
+        since: Timestamp,
+    ) -> Vec<&ManualEscalation> {
+        let all = self.records.manual_escalations().since(entry.nflog_hash, since);
+        let mut all = Vec::from_iter(all.map(|it| &*it.1));
+        all.sort_by_key(|it| it.at);
+        all
+    }
+
+    /// Returns why a group notifies a receiver of an alert, if a person or a schedule is involved.
+    pub fn duty(
+        &self,
+        (group, receiver): (&Group, &str),
+        entry: &Entry,
+        now: Timestamp,
+    ) -> Option<Duty> {
+        let source = &self.config.tree.route(group.route).receiver;
+        let responders = self.records.responders().receivers([entry.nflog_hash]);
+        self.schedule(now).with(&responders).duty(
+            (source, receiver),
+            firing::start(&entry.alert),
+            false,
+        )
+    }
+
+    /// Returns whether an alert is a person's: they have acknowledged it, or one of its routes, a
+    /// step that was delivered or a responder pages them now.
+    pub fn belongs_to(&self, person: &str, id: AlertId, entry: &Entry, now: Timestamp) -> bool {
+        let is_person = |name: &str| name.eq_ignore_ascii_case(person);
+        let pages =
+            |it: &Arc<str>| self.roster().paged_by(it, now).person.is_some_and(|it| is_person(&it));
+        let has_step = |route: &Route| {
+            let named = self.config.extensions().steps.named(&route.receiver);
+            named.iter().any(pages)
+                && self.escalated_to(route, entry).any(|it| named.contains(it) && pages(it))
+        };
+        let routes = self.routes(id, entry);
+        let mut routes = routes.iter().map(|it| self.config.tree.route(*it));
+        self.acknowledgements()
+            .all_active(entry.nflog_hash, now)
+            .any(|it| is_person(&it.created_by))
+            || routes.any(|it| pages(&it.receiver) || has_step(it))
+            || self
+                .schedule(now)
+                .responder_steps(entry.nflog_hash)
+                .any(|step| pages(&step.receiver))
+    }
+
+    /// Returns whether every integration of a step's receiver has received it in a group.
+    pub(crate) fn is_step_delivered(&self, group: &Group, entry: &Entry, step: &DueStep) -> bool {
+        let receivers =
+            self.roster().selected(&step.receiver, self.at.wall).chain([&step.receiver]);
+        let log: Vec<_> = receivers.flat_map(|it| self.receiver_log(&group.key, it)).collect();
+        let has = |it| escalation::is_delivered(it, entry.nflog_hash, step.due_at);
+        !log.is_empty() && log.into_iter().all(|(_, it)| has(it))
+    }
+
+    /// Returns the receivers of a group, without the channels of the people who were not notified
+    /// and are not on call.
+    pub fn group_receivers(&self, group: &Group, now: Timestamp) -> Vec<&Arc<str>> {
+        let source = &self.config.tree.route(group.route).receiver;
+        let steps = &self.config.extensions().steps;
+        let mut all: Vec<_> = [source].into_iter().chain(steps.named(source)).collect();
+        if let Some(steps) = steps.get(source).filter(|it| !it.reach.is_empty()) {
+            let selected = all.iter().flat_map(|it| self.roster().selected(it, now));
+            let known = selected.chain(self.nflog.keys_of(&group.key).map(|it| &it.receiver));
+            let channels: BTreeSet<_> = known.filter_map(|it| steps.selectable(it)).collect();
+            all.extend(channels);
+        }
+        for receiver in self.group_responders(group, now) {
+            if !all.contains(&receiver) {
+                all.push(receiver);
+            }
+        }
+        all
+    }
+
+    /// Returns the responders and their channels that a group notifies now, or has notified.
+    fn group_responders(&self, group: &Group, now: Timestamp) -> Vec<&Arc<str>> {
+        let responders = self.responders(group);
+        if responders.is_empty() {
+            return Vec::new();
+        }
+        let schedule = self.schedule(now);
+        let source = &self.config.tree.route(group.route).receiver;
+        let mut found = Vec::new();
+        for entry in group.members.iter().filter_map(|id| self.alerts.get(id.0)) {
+            let route = || self.config.responder_route(&entry.alert.labels, now);
+            let steps = schedule.responder_steps(entry.nflog_hash);
+            let steps = steps.filter(|_| route().receiver == *source);
+            for receiver in steps.filter_map(|step| self.config.receiver(&step.receiver)) {
+                found.push(&receiver.name);
+                found.extend(self.roster().selected(&receiver.name, now));
+            }
+        }
+        let logged = self.nflog.keys_of(&group.key).map(|key| &key.receiver);
+        found.extend(logged.filter(|name| {
+            responders.iter().any(|responder| schedule.schedules.leads_to(responder, name))
+        }));
+        found
+    }
+
+    /// Returns whether a filter names the receiver of a step that was notified of a route's alert.
+    pub fn is_escalated_to(&self, filter: &AlertFilter, route: RouteId, entry: &Entry) -> bool {
+        let Some(pattern) =
+            filter.receiver.as_ref().filter(|_| filter.receiver_matchers.is_empty())
+        else {
+            return false;
+        };
+        self.escalated_to(self.config.tree.route(route), entry)
+            .any(|it| pattern.is_match(it.as_bytes()))
+    }
+
+    /// Returns the receivers of steps that were notified that an alert of a route fires, themselves
+    /// or through the channel that they select, and the alert's responders.
+    pub fn escalated_to<'a>(
+        &'a self,
+        route: &'a Route,
+        entry: &'a Entry,
+    ) -> impl Iterator<Item = &'a Arc<str>> {
+        let responders = self.records.responders().of(entry.nflog_hash);
+        let responders = responders.filter(|(_, responder)| responder.is_active());
+        let steps = self.config.extensions().steps.get(&route.receiver);
+        let reached = steps.into_iter().flat_map(move |steps| {
+            let group_key = route.group_key(&route.group_labels(&entry.alert.labels)).into();
+            let logged =
+                self.nflog.keys_of(&group_key).filter_map(|it| steps.selectable(&it.receiver));
+            steps.named.iter().chain(BTreeSet::from_iter(logged)).filter(move |receiver| {
+                let has = |receiver: &Arc<str>| {
+                    let log = self.receiver_log(&group_key, receiver).into_iter();
+                    log.filter_map(|it| it.1).any(|it| it.fires(entry.nflog_hash))
+                };
+                // The same person may have got the alert by another duty.
+                let (now, roster) = (self.at.wall, self.roster());
+                let is_reached = |channel: &Arc<str>| {
+                    let own =
+                        self.schedule(now).steps(&route.receiver, entry.nflog_hash, &entry.alert);
+                    own.iter().any(|it| it.receiver == **receiver && it.due_at <= now)
+                        || roster.selected(&route.receiver, now).all(|it| it != channel)
+                };
+                has(receiver) || roster.selected(receiver, now).any(|it| has(it) && is_reached(it))
+            })
+        });
+        reached.chain(responders.map(|(receiver, _)| receiver))
+    }
+}

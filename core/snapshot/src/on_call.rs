@@ -1,0 +1,115 @@
+//! The acknowledgements, escalations and heartbeats of a view.
+
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+
+use campana_base::{id::AlertId, time::Timestamp};
+use campana_model::{
+    alert::Entry,
+    group::Group,
+    on_call::{
+        Acknowledgement, Acknowledgements, DueStep, HeartbeatStatus, Overrides, Roster,
+        escalation::Schedule,
+    },
+};
+
+use crate::View;
+
+impl View {
+    /// Returns the heartbeats with their state, sorted by name.
+    pub fn heartbeats(&self) -> &[HeartbeatStatus] {
+        &self.heartbeats
+    }
+
+    /// Returns all known overrides, including ended ones.
+    pub const fn overrides(&self) -> &Overrides {
+        self.records.overrides()
+    }
+
+    /// Returns the function that says who is on call.
+    pub fn roster(&self) -> Roster<'_> {
+        self.config.roster(self.overrides())
+    }
+
+    /// Returns all known acknowledgements.
+    pub const fn acknowledgements(&self) -> &Acknowledgements {
+        self.records.acknowledgements()
+    }
+
+    /// Returns the active acknowledgement of an alert that fires.
+    pub fn acknowledgement(&self, entry: &Entry, now: Timestamp) -> Option<&Arc<Acknowledgement>> {
+        let active = self.acknowledgements().active(entry.nflog_hash, now);
+        active.filter(|_| !entry.alert.is_resolved(now))
+    }
+
+    /// Returns the firing alerts that each active acknowledgement covers, by its ID.
+    pub fn acknowledged_alerts(&self, now: Timestamp) -> BTreeMap<&str, Vec<&Entry>> {
+        let (all, mut covered) = (self.acknowledgements(), BTreeMap::<_, Vec<_>>::new());
+        if all.is_empty() {
+            return covered;
+        }
+        for (_, entry) in self.alerts.iter().filter(|(_, it)| !it.alert.is_resolved(now)) {
+            for acknowledgement in all.all_active(entry.nflog_hash, now) {
+                covered.entry(&*acknowledgement.id).or_default().push(entry);
+            }
+        }
+        covered
+    }
+
+    /// Returns the receivers that were paged by hand for the alerts of a group, sorted.
+    pub fn responders(&self, group: &Group) -> Vec<Arc<str>> {
+        let members = group.members.iter().filter_map(|id| self.alerts.get(id.0));
+        self.records.responders().receivers(members.map(|entry| entry.nflog_hash))
+    }
+
+    /// Returns the receivers that were paged by hand for an alert, also in an earlier firing.
+    pub fn responders_of(&self, entry: &Entry) -> impl Iterator<Item = &Arc<str>> {
+        self.records.responders().of(entry.nflog_hash).map(|(receiver, _)| receiver)
+    }
+
+    pub fn schedule(&self, now: Timestamp) -> Schedule<'_> {
+        self.config.step_schedule(&self.records, now)
+    }
+
+    /// Returns the past and future steps of a firing alert, earliest first. Before its first flush,
+    /// or if its last flush found it muted, it has only those of the receivers that were paged by
+    /// hand. The steps of an acknowledged alert count from the end of the acknowledgement.
+    pub fn escalation_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
+        let mut steps = self.all_steps(id, entry, now);
+        steps.retain(|it| !it.is_first());
+        steps
+    }
+
+    /// Returns those of an alert's steps that reach a receiver, by name or through a schedule. They
+    /// include the first notification of a person.
+    pub fn steps_to(
+        &self,
+        receiver: &str,
+        (id, entry): (AlertId, &Entry),
+        now: Timestamp,
+    ) -> Vec<DueStep> {
+        let mut steps = self.all_steps(id, entry, now);
+        steps.retain(|step| {
+            *step.receiver == *receiver && !step.is_first()
+                || self
+                    .roster()
+                    .selected(&step.receiver, step.due_at.max(now))
+                    .any(|it| **it == *receiver)
+        });
+        steps
+    }
+
+    /// As [`escalation_steps`](Self::escalation_steps), with the first notifications of people.
+    pub fn all_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
+        let schedule = self.schedule(now);
+        if !schedule.has_steps() || entry.alert.is_resolved(now) {
+            return Vec::new();
+        }
+        let mut steps = Vec::new();
+        for route in self.routes(id, entry).iter().map(|it| self.config.tree.route(*it)) {
+            steps.extend(schedule.steps(&route.receiver, entry.nflog_hash, &entry.alert));
+        }
+        steps.sort_by(|a, b| (a.due_at, &a.receiver).cmp(&(b.due_at, &b.receiver)));
+        steps.dedup_by(|a, b| (a.due_at, &a.receiver) == (b.due_at, &b.receiver));
+        steps
+    }
+}

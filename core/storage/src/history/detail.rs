@@ -1,0 +1,382 @@
+//! Records that were added to format 1 later. Each states its length, so that earlier versions skip
+//! it. They are not events: they describe the coverage of history and the state that an exact
+//! replay needs.
+//!
+//! The encoding is postcard, so variants are only ever appended and their fields never change.
+//! Alerts are identified by their hashes in the notification log.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use campana_base::time::Timestamp;
+use campana_labels::{Labels, quote::quote};
+use campana_model::{
+    alert::{Alert, Restored, firing::Cause},
+    nflog::{self, Notified, Value, codec, group_key},
+    on_call::{Acknowledgement, Duty, message::IgnoreReason, record::Id},
+};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    audit::AuditRecord,
+    format::{HEADER, block, is_torn, next_block, put_bytes, tag},
+};
+use crate::persist::{GroupMark, GroupState};
+
+/// How long history is buffered before it is written. A crash loses that much history, and nothing
+/// else.
+pub const HISTORY_WAIT: Duration = Duration::from_secs(2);
+
+/// A length-prefixed record that describes history coverage or state for an exact replay.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Detail {
+    /// The server was recording at this time.
+    Alive,
+    /// The server was still recording when the file was read; it is complete up to this time.
+    /// Never on disk.
+    Live(Timestamp),
+    /// Records before this file were lost, although the process kept running.
+    AfterGap,
+    /// The process did not run for this many microseconds although work was due.
+    Paused(u64),
+    /// More about the notification that follows.
+    Outcome(Outcome),
+    /// A notification failed or was rate limited this many microseconds ago, and will be retried.
+    Retrying(Target, u64),
+    /// The state in which the file begins. It follows all other records of the opening.
+    State(State),
+    /// The firing alerts after a pause, and whether any end was extended.
+    Extended(Vec<AlertState>, bool),
+    /// A firing alert was posted again, and that had an effect beyond its renewal.
+    Posted(Post),
+    /// The start of the resolved alert that follows.
+    Began(Timestamp),
+    /// The post of the resolved alert that follows only changed its times.
+    Repeated,
+    /// A reload changed the integrations of these receivers, perhaps only in masked secrets.
+    Reloaded(Vec<Arc<str>>),
+    /// The wait for the cluster at the start is over.
+    Settled,
+    /// A shutdown begins.
+    Stopping,
+    /// An action of a user, or a refusal. Queries skip it, so only admins can read it.
+    Audit(AuditRecord),
+    /// A log record was written: an acknowledgement, or a peer's note that one of its alerts has
+    /// resolved. The record has its own format number.
+    Acknowledgement(nflog::Key, nflog::Entry),
+    /// A heartbeat, given by the key of its record, had no beat between these times. Only gaps of
+    /// more than half its timeout are recorded.
+    BeatGap(nflog::Key, Timestamp, Timestamp),
+    /// The expiry and the start that follow separate two firings around a time in which no member
+    /// ran. The server never had the alert as resolved.
+    NewStart,
+    /// An acknowledgement stopped covering some of its alerts, or covers them again.
+    Coverage(Coverage),
+    /// An override was created or ended. The record has its own format number.
+    Override(nflog::Key, nflog::Entry),
+    /// A reply has acknowledged nothing.
+    IgnoredReply(IgnoredReply),
+    /// A manual escalation. The record has its own format number.
+    ManualEscalation(nflog::Key, nflog::Entry),
+    /// The person or the duty behind the notification that follows.
+    Duty(Duty),
+    /// A flush found these alerts muted. Silences have their own records.
+    Muted(MuteCause, Vec<u64>),
+    /// A reload or a start gave these integrations new destinations, which masking may hide.
+    Redirected(Vec<Redirected>),
+    /// The overrides that have not ended when the file begins. Each record has its own format
+    /// number. A [`State`] has them too, but queries skip it, and a large server writes none.
+    Overrides(Vec<(nflog::Key, nflog::Entry)>),
+}
+
+/// An integration that has kept none of its destinations.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Redirected {
+    pub receiver: Arc<str>,
+    pub kind: Arc<str>,
+    pub index: u32,
+}
+
+/// Why alerts are muted, other than by a silence.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum MuteCause {
+    /// The fingerprint and the subject of the inhibiting alert.
+    Inhibition(u64, String),
+    /// The name of a maintenance window.
+    Window(Arc<str>),
+    /// The time intervals of the route to a receiver.
+    Intervals {
+        /// The route's receiver.
+        receiver: Arc<str>,
+        /// The names of the intervals.
+        names: Vec<Arc<str>>,
+        /// Whether they are active intervals that do not apply.
+        is_outside: bool,
+    },
+}
+
+/// A reply that has acknowledged nothing, with the alerts that it may have been about.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct IgnoredReply {
+    pub author: Arc<str>,
+    pub receiver: Arc<str>,
+    pub integration: Arc<str>,
+    pub alerts: Vec<u64>,
+    pub reason: IgnoreReason,
+}
+
+/// A change of the alerts that an acknowledgement covers.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Coverage {
+    pub id: Arc<str>,
+    pub created_by: Arc<str>,
+    pub alerts: Vec<u64>,
+    pub change: CoverageChange,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CoverageChange {
+    /// The firing ended.
+    Ended(Cause),
+    /// That end was revoked.
+    Resumed,
+    /// The duration of the acknowledgement ran out.
+    TimedOut,
+}
+
+/// Properties of a notification for which its record has no field.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outcome {
+    /// Microseconds since the notification became due.
+    pub waited_us: u64,
+    pub last_attempt_us: u64,
+    /// Whether it failed permanently.
+    pub is_final: bool,
+}
+
+/// A group's notifications to one integration.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Target {
+    pub receiver: String,
+    pub integration: String,
+    pub group_key: String,
+}
+
+/// A post of a firing alert, with its times as the client gave them.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Post {
+    pub hash: u64,
+    pub times: (Option<Timestamp>, Option<Timestamp>),
+    /// The start of the stored alert afterwards.
+    pub starts_at: Timestamp,
+}
+
+/// The state read from disk at a start or, in a later file, the state of the running process.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct State {
+    pub alerts: Vec<AlertState>,
+    /// The records of the notification log as they are stored, pending alerts included.
+    pub nflog: Vec<(nflog::Key, nflog::Entry)>,
+    pub process: Process,
+    /// Whether notifications wait for [`Detail::Settled`].
+    pub awaits_cluster: bool,
+}
+
+/// The part of a [`State`] that depends on whether the process starts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Process {
+    Starts { groups: Vec<(GroupMark, GroupState)>, has_read_journal: bool },
+    Runs(Running),
+}
+
+/// The in-memory state of a running process, in addition to its stored state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Running {
+    pub started_at: Timestamp,
+    /// Only earlier versions set this.
+    pub crashed_after: Option<Timestamp>,
+    /// Those of the groups, and the lengths of the earlier runs in the form that the disk has.
+    pub timers: Vec<Timer>,
+    /// When the next alert garbage collection and the next maintenance are due.
+    pub next_rounds: [Timestamp; 2],
+}
+
+/// When a group of a running process flushes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Timer {
+    pub mark: GroupMark,
+    pub next_flush: Timestamp,
+    /// A flush that is scheduled before that tick.
+    pub extra_flush: Option<Timestamp>,
+    pub flushes: u64,
+    pub is_flushing: bool,
+    /// The time intervals that muted it at its last flush.
+    pub muted_by: Vec<Arc<str>>,
+    /// The resolved alerts that are still in the group.
+    pub resolved: Vec<u64>,
+    /// Set if the group was restored at the start: Alertmanager's first tick, once it has one.
+    pub other_phase: Option<Option<Timestamp>>,
+}
+
+/// The times of a stored alert.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct AlertState {
+    pub hash: u64,
+    pub starts_at: Timestamp,
+    pub ends_at: Timestamp,
+    pub updated_at: Timestamp,
+    pub timeout: bool,
+    pub restored: Restored,
+    /// Whether its last flush found it muted.
+    pub is_muted: bool,
+}
+
+impl Detail {
+    /// Appends the record.
+    pub(super) fn write(&self, records: &mut Vec<u8>) {
+        let is_for_queries = matches!(
+            self,
+            Self::Alive
+                | Self::Live(_)
+                | Self::AfterGap
+                | Self::Paused(_)
+                | Self::Outcome(_)
+                | Self::Acknowledgement(..)
+                | Self::Coverage(_)
+                | Self::IgnoredReply(_)
+                | Self::Override(..)
+                | Self::Overrides(_)
+                | Self::ManualEscalation(..)
+                | Self::Duty(_)
+                | Self::Muted(..)
+        );
+        records.push(if is_for_queries { tag::DETAIL } else { tag::REPLAY_DETAIL });
+        put_bytes(records, &postcard::to_allocvec(self).expect("plain data encodes"));
+    }
+}
+
+impl AlertState {
+    pub const fn of(alert: &Alert, hash: u64, restored: Restored) -> Self {
+        let (starts_at, ends_at) = (alert.starts_at.at, alert.ends_at.at);
+        let (updated_at, timeout) = (alert.updated_at, alert.timeout);
+        Self { hash, starts_at, ends_at, updated_at, timeout, restored, is_muted: false }
+    }
+}
+
+impl Timer {
+    /// Returns a timer of which only the stored part is known.
+    pub const fn of_stored((mark, state): (GroupMark, GroupState)) -> Self {
+        Self {
+            mark,
+            next_flush: state.next_flush,
+            extra_flush: None,
+            flushes: state.flushes,
+            is_flushing: false,
+            resolved: Vec::new(),
+            other_phase: None,
+            muted_by: Vec::new(),
+        }
+    }
+
+    pub const fn stored(&self) -> (GroupMark, GroupState) {
+        (self.mark, GroupState { next_flush: self.next_flush, flushes: self.flushes })
+    }
+}
+
+/// Returns the alerts that a receiver may consider firing, according to some log records.
+pub fn open_alerts(nflog: &[(nflog::Key, nflog::Entry)]) -> BTreeSet<u64> {
+    nflog.iter().flat_map(|(_, it)| open(it)).collect()
+}
+
+fn open(entry: &nflog::Entry) -> Vec<u64> {
+    Notified::decode(entry.clone()).open().collect()
+}
+
+impl State {
+    /// Keeps the log records that matter to some alerts or, with `keeps_open`, have any alert that
+    /// the receiver may consider firing. Removes the data of integrations, such as message ids.
+    pub fn reduce_log(&mut self, alerts: &BTreeMap<u64, &Labels>, keeps_open: bool) {
+        let superseding = self.superseding_keys(alerts);
+        self.nflog.retain_mut(|(key, entry)| {
+            if let Some(id) = Id::decode(key) {
+                return keeps_open
+                    || match id {
+                        Id::AcknowledgedFiring(hash, _) | Id::Count(hash, _) => {
+                            alerts.contains_key(&hash)
+                        }
+                        Id::Override(_) | Id::ManualEscalation(_) => true,
+                        _ => Acknowledgement::from_entry(key, entry).is_some_and(|it| {
+                            it.alerts.iter().any(|hash| alerts.contains_key(hash))
+                        }),
+                    };
+            }
+            let is_numbers = |text: &str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
+            entry.receiver_data.retain(|name, value| {
+                name.starts_with("campana/") && matches!(value, Value::Str(it) if is_numbers(it))
+            });
+            codec::mask_reach(&mut entry.receiver_data);
+            let data = &entry.receiver_data;
+            let others = data.keys().flat_map(|name| codec::numbers(data, name));
+            let mut named = entry.firing.iter().chain(&*entry.resolved).copied().chain(others);
+            keeps_open && !open(entry).is_empty()
+                || named.any(|hash| alerts.contains_key(&hash))
+                || superseding.contains(key)
+        });
+    }
+
+    /// Returns the keys of entries that may supersede one from an earlier grouping, in which an
+    /// alert is still open. Without them, a replayed start would mark that alert as unconfirmed.
+    /// They are recognized by their group labels, because the routes are unknown here.
+    fn superseding_keys(&self, alerts: &BTreeMap<u64, &Labels>) -> BTreeSet<nflog::Key> {
+        // Since when each integration has had an open alert with a label, as a group key prints it.
+        let mut open_since = BTreeMap::new();
+        for (key, entry) in &self.nflog {
+            for labels in open(entry).into_iter().filter_map(|hash| alerts.get(&hash)) {
+                let pairs = labels.iter().map(|(name, value)| format!("{name}={}", quote(value)));
+                for pair in pairs.chain([String::new()]) {
+                    let label = (&key.receiver, &key.integration, key.index, pair);
+                    let since = open_since.entry(label).or_insert(entry.timestamp);
+                    *since = entry.timestamp.min(*since);
+                }
+            }
+        }
+        let is_later = |(key, entry): &&(nflog::Key, nflog::Entry)| {
+            group_key::labels(&key.group_key).is_some_and(|labels| {
+                group_key::pairs(labels).all(|pair| {
+                    let label = (&key.receiver, &key.integration, key.index, pair.into());
+                    open_since.get(&label).is_some_and(|since| *since <= entry.timestamp)
+                })
+            })
+        };
+        self.nflog.iter().filter(is_later).map(|(key, _)| key.clone()).collect()
+    }
+}
+
+/// Marks the last history file of a server as still being written at `now`.
+pub fn mark_live(files: &mut [(String, Vec<u8>)], now: Timestamp) {
+    let Some((_, bytes)) = files.last_mut() else { return };
+    let Some(mut rest) = bytes.get(HEADER..) else { return };
+    while next_block(&mut rest).is_some() {}
+    if is_torn(rest) {
+        // The rest is a write in progress.
+        bytes.truncate(bytes.len() - rest.len());
+        let mark = live_block(now);
+        bytes.reserve_exact(mark.len());
+        bytes.extend(mark);
+    }
+}
+
+/// Returns the block that ends a file which is still being written at `now`.
+pub(super) fn live_block(now: Timestamp) -> Vec<u8> {
+    let mut records = Vec::new();
+    // Records take up to this long to reach their file.
+    Detail::Live(now - HISTORY_WAIT - Duration::from_secs(1)).write(&mut records);
+    block(&records)
+}

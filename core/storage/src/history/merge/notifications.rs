@@ -1,0 +1,83 @@
+//! Finds the notifications that several members have recorded.
+//!
+//! The sender's record is complete. The others have what its log entry proves, at the time of its
+//! decision, and such a record counts only if the sender's is missing.
+
+use alloc::{borrow::Cow, collections::BTreeMap, string::String, vec::Vec};
+use core::time::Duration;
+
+use campana_base::time::Timestamp;
+use campana_model::nflog::group_key;
+
+use crate::history::{EventKind, NotificationRecord, RecordedHistory};
+
+/// How far a peer's record may lie outside the sender's attempts, because their clocks differ.
+const SKEW_MAX: Duration = Duration::from_secs(60);
+
+/// How many notifications of a target are compared with a peer's record, from its time on.
+const CANDIDATES_MAX: usize = 100;
+
+/// A notification, as one member has recorded it.
+pub(super) struct Notification<'a> {
+    pub(super) at: Timestamp,
+    pub(super) history: &'a RecordedHistory,
+    pub(super) record: &'a NotificationRecord,
+    /// The members that have a record of it. Each has at most one.
+    known_to: Vec<usize>,
+}
+
+/// The receiver, the integration and the group's labels. Twin routes share their notifications.
+type Target<'a> = (Cow<'a, str>, Cow<'a, str>, String);
+
+/// Returns each notification once.
+pub(super) fn merge(members: &[RecordedHistory]) -> Vec<Notification<'_>> {
+    let mut by_target = BTreeMap::<Target<'_>, Vec<Notification<'_>>>::new();
+    for is_by_peer in [false, true] {
+        for (member, history) in members.iter().enumerate() {
+            for event in &history.events {
+                let EventKind::Told(index) = event.what else { continue };
+                let record = &history.told[index as usize];
+                if record.is_by_peer() == is_by_peer {
+                    let known_to = Vec::from([member]);
+                    let new = Notification { at: event.time(), history, record, known_to };
+                    add(by_target.entry(new.target()).or_default(), new, member);
+                }
+            }
+        }
+    }
+    by_target.into_values().flatten().collect()
+}
+
+/// Adds a member's record to the notifications of its target, which are sorted by time.
+fn add<'a>(all: &mut Vec<Notification<'a>>, new: Notification<'a>, member: usize) {
+    // Two senders have sent two notifications, unless one history was given twice.
+    let tolerance = if new.record.is_by_peer() { SKEW_MAX } else { Duration::ZERO };
+    let first = all.partition_point(|known| known.at < new.at - tolerance);
+    let candidates = all[first..].iter_mut().take(CANDIDATES_MAX).filter(|known| {
+        !known.known_to.contains(&member)
+            && known.record.error.is_empty() == new.record.error.is_empty()
+            && if new.record.is_by_peer() {
+                known.distance(new.at) <= tolerance
+            } else {
+                known.at == new.at
+            }
+    });
+    match candidates.min_by_key(|known| known.distance(new.at)) {
+        Some(same) => same.known_to.push(member),
+        None => all.insert(all.partition_point(|known| known.at <= new.at), new),
+    }
+}
+
+impl<'a> Notification<'a> {
+    fn target(&self) -> Target<'a> {
+        let Self { history, record, .. } = *self;
+        let key = history.text(record.group_key);
+        let labels = group_key::labels(&key).unwrap_or(&key).into();
+        (history.text(record.receiver), history.text(record.integration), labels)
+    }
+
+    /// Returns how far a time is from the period in which it was sent.
+    fn distance(&self, at: Timestamp) -> Duration {
+        at.since(self.at).max((self.at - self.record.delay()).since(at))
+    }
+}

@@ -1,0 +1,538 @@
+//! Turns recorded history into the steps of a replay.
+//!
+//! A script has everything that a [`ReplayInput`] has, plus the data that only a replay
+//! needs: the state at each start, pauses, and the responses to individual groups.
+
+mod responses;
+
+use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+pub use self::responses::Failure;
+
+use campana_base::time::{Stamp, Timestamp};
+use campana_model::{alert::Alert, nflog, on_call::record::Id};
+
+use self::responses::Responses;
+use super::{
+    chain::Chain,
+    coverage::GapCause,
+    detail::{AlertState, Detail, Post, Process, Redirected, Running, State},
+    format::{Lifecycle, Resolution, TICK},
+    read::{Event, EventKind, Record, RecordedHistory, Text},
+    replay_input::{ReplayInput, Step, TimedStep, with_defaults_of},
+};
+use crate::persist::Saved;
+
+/// How long an alert fires unless it is resolved. Renewals are not recorded, so its real end is a
+/// separate step.
+pub const LONG: Duration = Duration::from_secs(10 * 366 * 86_400);
+
+/// The purpose of a script.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// To reproduce history: each process starts from its recorded state, and each group gets its
+    /// recorded responses.
+    Repeat,
+    /// To compare configurations: a replay keeps its own notification log and timers over restarts,
+    /// and an outage affects all groups of an integration.
+    Compare,
+}
+
+/// The complete input of a replay: its initial state, its steps and the receiver failures.
+#[derive(Clone, Debug)]
+pub struct Script {
+    /// Everything but the steps.
+    pub replay_input: ReplayInput,
+    pub purpose: Purpose,
+    pub first: Restart,
+    /// The steps, in chronological order.
+    pub steps: Vec<Scripted>,
+    pub failures: Vec<Failure>,
+}
+
+/// An action with its time, as in [`TimedStep`].
+#[derive(Clone, Debug)]
+pub struct Scripted {
+    pub at: Timestamp,
+    pub late: Duration,
+    pub action: Action,
+}
+
+#[derive(Clone, Debug)]
+pub enum Action {
+    /// Any step but [`Step::Config`].
+    Step(Step),
+    /// A reload changed the masked text to this one.
+    Config(Chain),
+    /// An alert expires because its sender did not renew it.
+    Expire(Alert),
+    /// A resolved alert is posted and joins its groups again.
+    Rejoin(Alert),
+    /// A firing alert has other annotations.
+    Annotate(Alert),
+    Repost(Box<(Alert, Post)>),
+    /// As [`Detail::NewStart`], with the time of the last post of the earlier firing.
+    NewStart(Alert, Timestamp),
+    /// A resolved alert is posted again with other times.
+    Repeat(Alert),
+    /// As [`Detail::Extended`].
+    Extend(Vec<AlertState>, bool),
+    /// A reload left the masked text unchanged.
+    Reapply,
+    /// As [`Detail::Reloaded`], and whether the masked text stayed the same.
+    Reloaded(Vec<Arc<str>>, bool),
+    /// As [`Detail::Redirected`].
+    Redirected(Vec<Redirected>),
+    /// As [`Detail::Acknowledgement`], [`Detail::ManualEscalation`] or [`Detail::Override`].
+    Record(Box<(nflog::Key, nflog::Entry)>),
+    /// As [`Detail::BeatGap`]. Only a comparison with other timeouts needs it.
+    BeatGap(Box<(nflog::Key, Timestamp, Timestamp)>),
+    /// A failure is over, so the notifications that it affects are retried.
+    Recover(Box<Failure>),
+    Pause,
+    Resume,
+    Settled,
+    Stopping,
+    /// The records continue after a gap.
+    Restart(Box<Restart>),
+}
+
+/// The state with which a history file begins.
+#[derive(Clone, Debug)]
+pub struct Restart {
+    pub wall: Timestamp,
+    /// Whether a process starts. If not, one is running already.
+    pub is_start: bool,
+    pub config: String,
+    pub flags: String,
+    pub saved: Saved,
+    /// Whether `saved` is the complete state of the process. Version 0.2 recorded less.
+    pub is_complete: bool,
+    pub awaits_cluster: bool,
+    /// The rest of the state of a running process.
+    pub running: Option<RunningState>,
+}
+
+/// The state of a running process that [`Saved`] does not hold.
+#[derive(Clone, Debug)]
+pub struct RunningState {
+    pub process: Running,
+    pub alerts: Vec<AlertState>,
+}
+
+impl Script {
+    /// Makes a script from the last complete state before `since`, or the first one after it, to
+    /// `until`. Returns `None` if there is no such state.
+    pub fn new(
+        history: &RecordedHistory,
+        (since, until): (Timestamp, Timestamp),
+        purpose: Purpose,
+    ) -> Option<Self> {
+        let whole = history.events.iter().filter_map(|event| match event.what {
+            EventKind::Whole(file) => Some((file as usize, event.at)),
+            _ => None,
+        });
+        let before = whole.clone().rfind(|(_, at)| *at <= since.as_micros());
+        let (file, _) = before.or_else(|| whole.clone().next())?;
+        let mut builder = Builder::new(history, purpose);
+        let (first, known) = builder.open(file);
+        builder.not_before = first.wall;
+        let mut ends = first.wall;
+        for file in file..history.file_count() {
+            if history.spans[file].began > until {
+                break;
+            }
+            builder.file(file, until);
+            ends = history.spans[file].last.min(until);
+        }
+        let Builder { mut steps, responses, clock_offset, had_peers, .. } = builder;
+        let (failures, outages, deliveries) = responses.finish(until);
+        steps.sort_by_key(|step| step.at);
+        let replay_input = ReplayInput {
+            begins: first.wall,
+            ends,
+            lasts: shifted(ends, clock_offset).since(first.wall) + TICK,
+            saved: known,
+            config: first.config.clone(),
+            steps: Vec::new(),
+            outages,
+            deliveries,
+            flags: first.flags.clone(),
+            warms_up: first.is_start,
+            had_peers,
+        };
+        Some(Self { replay_input, purpose, first, steps, failures })
+    }
+
+    /// Returns the alerts that a replay begins with or gets as firing.
+    pub fn firing_alerts(&self) -> impl Iterator<Item = &Alert> {
+        let posted = self.steps.iter().filter_map(|step| match &step.action {
+            Action::Step(Step::Alert(alert)) if !alert.is_resolved(step.at) => Some(alert),
+            _ => None,
+        });
+        self.replay_input.saved.alerts.iter().chain(posted)
+    }
+
+    /// Returns the part of the script that a [`ReplayInput`] can hold.
+    pub(crate) fn into_replay_input(self) -> ReplayInput {
+        let mut config = self.first.config;
+        let mut steps = Vec::new();
+        for Scripted { at, late, action } in self.steps {
+            let mut push = |step| steps.push(TimedStep { at, late, step });
+            match action {
+                Action::Config(chain) => {
+                    config = chain.text();
+                    push(Step::Config(config.clone()));
+                }
+                Action::Step(step) => push(step),
+                Action::Expire(alert) | Action::Rejoin(alert) | Action::Annotate(alert) => {
+                    push(Step::Alert(alert));
+                }
+                Action::Restart(restart) => {
+                    push(Step::Start);
+                    if restart.config != config {
+                        config.clone_from(&restart.config);
+                        push(Step::Config(restart.config));
+                    }
+                }
+                _ => {}
+            }
+        }
+        ReplayInput { steps, ..self.replay_input }
+    }
+}
+
+fn shifted(at: Timestamp, by_us: i64) -> Timestamp {
+    Timestamp::from_micros(at.as_micros() - by_us)
+}
+
+fn ended(alert: Alert, at: Timestamp) -> Alert {
+    // An alert that was posted with only an end starts then, and may still be resolved earlier.
+    let starts_at = Stamp::utc(alert.starts_at.at.min(at));
+    Alert { starts_at, ends_at: Stamp::utc(at), ..alert }
+}
+
+struct Builder<'a> {
+    history: &'a RecordedHistory,
+    purpose: Purpose,
+    /// The index of each alert of `history`, by its hash in the notification log.
+    by_hash: BTreeMap<u64, u32>,
+    steps: Vec<Scripted>,
+    responses: Responses,
+    firing: BTreeMap<u32, Alert>,
+    config: Text,
+    /// The file whose opening was read last.
+    opened: usize,
+    /// The sum of the wall clock jumps so far, in microseconds.
+    clock_offset: i64,
+    /// The time of the last start or clock jump. No later step is scheduled before it.
+    not_before: Timestamp,
+    /// The start of the next resolved alert, if it is recorded.
+    began: Option<Timestamp>,
+    /// Whether the next resolved alert follows [`Detail::Repeated`].
+    is_repeated: bool,
+    /// Between a [`Detail::NewStart`] and its alert: the time of the last post before it.
+    new_start: Option<Timestamp>,
+    /// Whether the last reload left the masked text unchanged.
+    is_same_config: bool,
+    had_peers: bool,
+}
+
+impl<'a> Builder<'a> {
+    fn new(history: &'a RecordedHistory, purpose: Purpose) -> Self {
+        let hashes = history.alerts.iter().map(|(labels, _)| labels.nflog_hash());
+        Self {
+            history,
+            purpose,
+            by_hash: hashes.zip(0..).collect(),
+            steps: Vec::new(),
+            responses: Responses::new(history),
+            firing: BTreeMap::new(),
+            config: Text::default(),
+            opened: 0,
+            clock_offset: 0,
+            not_before: Timestamp::ZERO,
+            began: None,
+            is_repeated: false,
+            new_start: None,
+            is_same_config: false,
+            had_peers: false,
+        }
+    }
+
+    fn alert(&self, index: u32, annotations: Text, starts_at: Timestamp) -> Alert {
+        let (labels, generator_url) = &self.history.alerts[index as usize];
+        Alert {
+            labels: labels.clone(),
+            annotations: self.history.annotation_set(annotations),
+            generator_url: self.history.text(*generator_url).into(),
+            starts_at: Stamp::utc(starts_at),
+            ends_at: Stamp::utc(starts_at + LONG),
+            updated_at: starts_at,
+            timeout: false,
+        }
+    }
+
+    fn push(&mut self, wall: Timestamp, late: Duration, action: Action) {
+        // An alert whose end falls in the time skipped by a clock jump resolves at the jump.
+        let at = shifted(wall, self.clock_offset).max(self.not_before);
+        self.steps.push(Scripted { at, late, action });
+    }
+
+    fn push_now(&mut self, wall: Timestamp, action: Action) {
+        self.push(wall, Duration::ZERO, action);
+    }
+
+    /// Reads the opening of a file. Returns it, and the part that every version has recorded.
+    fn open(&mut self, file: usize) -> (Restart, Saved) {
+        let history = self.history;
+        let (opening, state) = history.opening(file);
+        let (begun, span) = (&history.begun[file], &history.spans[file]);
+        let mut known =
+            Saved { nflog: begun.nflog.clone(), groups: begun.groups.clone(), ..Saved::default() };
+        let mut flags = String::new();
+        // A very large server leaves its alerts out.
+        if opening.iter().any(|event| matches!(event.what, EventKind::Whole(_))) {
+            self.firing.clear();
+        }
+        for event in opening {
+            match event.what {
+                EventKind::Fires { alert, words, starts_at, .. } => {
+                    let starts_at = Timestamp::from_micros(starts_at);
+                    self.firing.insert(alert, self.alert(alert, words, starts_at));
+                }
+                EventKind::Silence(index, _) => {
+                    known.silences.push(history.silences[index as usize].clone());
+                }
+                EventKind::Config(_, text) => self.config = text,
+                EventKind::Run(version, text, _) => {
+                    flags = with_defaults_of(&history.text(version), &history.text(text));
+                }
+                _ => {}
+            }
+        }
+        known.alerts = self.firing.values().cloned().collect();
+        self.opened = file;
+        let mut restart = Restart {
+            wall: span.began,
+            is_start: span.life == Lifecycle::Starts,
+            config: history.text(self.config).into_owned(),
+            flags,
+            saved: known.clone(),
+            is_complete: state.is_some(),
+            awaits_cluster: state.is_some_and(|state| state.awaits_cluster),
+            running: None,
+        };
+        state.inspect(|state| self.complete(&mut restart, state));
+        (restart, known)
+    }
+
+    fn complete(&self, restart: &mut Restart, state: &State) {
+        let saved = &mut restart.saved;
+        saved.alerts.clear();
+        for it in &state.alerts {
+            let Some(&index) = self.by_hash.get(&it.hash) else { continue };
+            let firing = self.firing.get(&index);
+            let is_renewed = firing.is_some() && !restart.is_start;
+            saved.alerts.push(Alert {
+                starts_at: Stamp::utc(it.starts_at),
+                ends_at: Stamp::utc(if is_renewed { it.starts_at + LONG } else { it.ends_at }),
+                updated_at: it.updated_at,
+                timeout: it.timeout,
+                ..firing.cloned().unwrap_or_else(|| self.alert(index, Text::default(), it.ends_at))
+            });
+        }
+        saved.nflog.clone_from(&state.nflog);
+        match &state.process {
+            Process::Starts { groups, has_read_journal } => {
+                (saved.groups, saved.is_replayed) = (groups.clone(), *has_read_journal);
+            }
+            Process::Runs(running) => {
+                restart.running =
+                    Some(RunningState { process: running.clone(), alerts: state.alerts.clone() })
+            }
+        }
+    }
+
+    fn file(&mut self, file: usize, until: Timestamp) {
+        if file != self.opened
+            && let Some((last, cause)) = self.history.break_before(file)
+        {
+            self.restart(file, last, cause);
+        }
+        let (opening, state) = self.history.opening(file);
+        self.responses.set_per_group(self.purpose == Purpose::Repeat && state.is_some());
+        let mut members = Vec::new();
+        for (index, record) in self.history.records(file) {
+            match record {
+                Record::Event(Event { what: EventKind::Member(name, true), .. }) => {
+                    members.push(self.history.text(*name));
+                    members.dedup();
+                }
+                Record::Event(event) if index >= opening.len() && event.time() <= until => {
+                    self.event(event);
+                }
+                Record::Detail(at, detail) if index >= opening.len() && at <= until => {
+                    self.detail(at, detail)
+                }
+                Record::Event(_) | Record::Detail(..) => {}
+            }
+        }
+        // A member lists itself, too.
+        self.had_peers |= members.len() > 1;
+    }
+
+    /// Ends a run whose records end at `last`, and begins the next one with a file.
+    fn restart(&mut self, file: usize, last: Timestamp, cause: GapCause) {
+        if cause != GapCause::Stopped {
+            self.push_now(last + TICK, Action::Step(Step::Stop));
+        }
+        let before = self.firing.clone();
+        let (restart, _) = self.open(file);
+        self.responses.end_run(last + 2 * TICK, restart.wall);
+        let ends = restart.saved.alerts.iter().map(|it| (it.labels.nflog_hash(), it.ends_at.at));
+        let ends: BTreeMap<u64, Timestamp> = ends.collect();
+        // Alerts that resolved or started during the gap, without a record.
+        for (_, alert) in
+            before.iter().filter(|(id, _)| !self.firing.contains_key(id)).collect::<Vec<_>>()
+        {
+            let end = ends.get(&alert.labels.nflog_hash()).copied().unwrap_or(restart.wall);
+            let end = end.min(restart.wall);
+            self.push_now(end, Action::Expire(ended(alert.clone(), end)));
+        }
+        let new = self.firing.iter().filter(|(id, _)| !before.contains_key(id));
+        let new: Vec<Alert> = new.map(|(_, alert)| alert.clone()).collect();
+        // The wall clock may have been set back in between.
+        self.clock_offset += (restart.wall.as_micros() - last.as_micros()).min(0);
+        let wall = restart.wall;
+        // A crash may have lost the record of an acknowledgement or override, which the disk has.
+        let mut acknowledgements = restart.saved.nflog.clone();
+        acknowledgements.retain(|(key, _)| {
+            matches!(
+                Id::decode(key),
+                Some(Id::Acknowledgement(_) | Id::Override(_) | Id::ManualEscalation(_))
+            )
+        });
+        self.push_now(wall, Action::Restart(Box::new(restart)));
+        self.not_before = shifted(wall, self.clock_offset);
+        new.into_iter().for_each(|alert| self.push_now(wall, Action::Annotate(alert)));
+        acknowledgements.into_iter().for_each(|it| self.push_now(wall, Action::Record(it.into())));
+    }
+
+    fn event(&mut self, event: &Event) {
+        let (history, now) = (self.history, event.time());
+        let action = match event.what {
+            EventKind::Fires { alert: index, words, starts_at, .. } => {
+                let alert = self.alert(index, words, Timestamp::from_micros(starts_at));
+                self.firing.insert(index, alert.clone());
+                if let Some(posted_at) = self.new_start.take() {
+                    Action::NewStart(alert, posted_at)
+                } else if history.is_update(event) {
+                    Action::Annotate(alert)
+                } else {
+                    Action::Step(Step::Alert(alert))
+                }
+            }
+            EventKind::Ends { alert: index, ended_at, how } => {
+                let end = Timestamp::from_micros(ended_at);
+                if let Some(posted_at) = &mut self.new_start {
+                    return *posted_at = end;
+                }
+                let began = self.began.take().unwrap_or(end);
+                let is_repeated = core::mem::take(&mut self.is_repeated);
+                match (self.firing.remove(&index), how) {
+                    // It expired before a flush noticed that, even one at the same instant.
+                    (Some(alert), Resolution::Silent) => {
+                        return self.push(end, TICK, Action::Expire(ended(alert, end)));
+                    }
+                    (Some(alert), _) => Action::Step(Step::Alert(ended(alert, end))),
+                    (None, Resolution::Again) => {
+                        let alert = ended(self.alert(index, Text::default(), began), end);
+                        if is_repeated { Action::Repeat(alert) } else { Action::Rejoin(alert) }
+                    }
+                    (None, _) => return,
+                }
+            }
+            EventKind::Silence(index, _) => {
+                Action::Step(Step::Silence(history.silences[index as usize].clone()))
+            }
+            EventKind::Config(_, text) => {
+                let old = core::mem::replace(&mut self.config, text);
+                let chain = history.chain(text);
+                self.is_same_config = old == text || history.chain(old).has_text_of(&chain);
+                if self.is_same_config { Action::Reapply } else { Action::Config(chain) }
+            }
+            EventKind::Run(_, _, Lifecycle::Stops) => Action::Step(Step::Stop),
+            EventKind::Clock(by) => {
+                self.clock_offset += by;
+                self.not_before = shifted(now, self.clock_offset);
+                Action::Step(Step::Clock(by))
+            }
+            EventKind::Told(index) => {
+                let notification = &history.told[index as usize];
+                self.had_peers |= notification.is_by_peer();
+                if let Some(failure) = self.responses.notification(history, now, notification) {
+                    self.push_now(failure.until, Action::Recover(Box::new(failure)));
+                }
+                return;
+            }
+            EventKind::Run(..) | EventKind::Member(..) | EventKind::Whole(_) => return,
+        };
+        self.push(now, Duration::from_micros(event.late), action);
+    }
+
+    fn detail(&mut self, now: Timestamp, detail: &Detail) {
+        let action = match detail {
+            Detail::Paused(us) => {
+                self.push_now(now - Duration::from_micros(*us) - TICK, Action::Pause);
+                Action::Resume
+            }
+            Detail::Retrying(target, ago_us) => {
+                return self.responses.retrying(target, now - Duration::from_micros(*ago_us));
+            }
+            Detail::Extended(alerts, has_changed) => Action::Extend(alerts.clone(), *has_changed),
+            Detail::NewStart => return self.new_start = Some(now),
+            Detail::Repeated => return self.is_repeated = true,
+            Detail::Posted(post) => {
+                let index = self.by_hash.get(&post.hash);
+                let Some(alert) = index.and_then(|it| self.firing.get_mut(it)) else { return };
+                alert.starts_at = Stamp::utc(post.starts_at);
+                Action::Repost(Box::new((alert.clone(), *post)))
+            }
+            Detail::Began(at) => return self.began = Some(*at),
+            Detail::Reloaded(receivers) => Action::Reloaded(receivers.clone(), self.is_same_config),
+            Detail::Acknowledgement(key, entry)
+            | Detail::ManualEscalation(key, entry)
+            | Detail::Override(key, entry) => Action::Record((key.clone(), entry.clone()).into()),
+            Detail::BeatGap(key, from, until) => {
+                Action::BeatGap((key.clone(), *from, *until).into())
+            }
+            Detail::Redirected(integrations) => Action::Redirected(integrations.clone()),
+            Detail::Settled => Action::Settled,
+            Detail::Stopping => Action::Stopping,
+            Detail::Alive
+            | Detail::Audit(_)
+            | Detail::Coverage(_)
+            | Detail::Duty(_)
+            | Detail::Muted(..)
+            | Detail::IgnoredReply(_)
+            | Detail::Live(_)
+            | Detail::AfterGap
+            | Detail::Outcome(_)
+            | Detail::Overrides(_)
+            | Detail::State(_) => return,
+        };
+        self.push_now(now, action);
+    }
+}
+
+/// Builds the replay input from history. It begins at the last complete state before `since`, or
+/// else the first one after it, and ends at `until`. Returns `None` if there is no such state.
+pub fn replay_input(
+    history: &RecordedHistory,
+    since: Timestamp,
+    until: Timestamp,
+) -> Option<ReplayInput> {
+    Script::new(history, (since, until), Purpose::Compare).map(Script::into_replay_input)
+}

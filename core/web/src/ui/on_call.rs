@@ -1,0 +1,193 @@
+//! The acknowledgements and escalation steps of alerts, as the alert list and an alert's page show
+//! them.
+
+use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
+
+use campana_base::id::AlertId;
+use campana_config::access::Permission;
+use campana_labels::Labels;
+use campana_model::{
+    alert::Entry,
+    on_call::{Acknowledgement, DueStep, EscalationStep},
+};
+use maud::{Markup, html};
+
+use super::{
+    acknowledge::Purpose,
+    context::Context,
+    formatting::{grouped, plural, short},
+    paging::PAGE_ALERTS_MAX,
+    people, seen,
+};
+
+/// The acknowledgements of some alerts.
+pub(super) struct Acknowledged<'a> {
+    /// The active acknowledgement that ends first, of those that end last for an alert.
+    pub(super) first: Option<&'a Arc<Acknowledgement>>,
+    ids: BTreeSet<&'a str>,
+    /// The authors of the acknowledgements that end last for an alert.
+    authors: BTreeSet<&'a str>,
+    covered: usize,
+    total: usize,
+}
+
+impl<'a> Acknowledged<'a> {
+    pub(super) fn of(cx: Context<'a>, alerts: &[AlertId]) -> Self {
+        let (ids, authors) = Default::default();
+        let mut found = Self { first: None, ids, authors, covered: 0, total: alerts.len() };
+        let all = cx.view.acknowledgements();
+        if all.is_empty() {
+            return found;
+        }
+        for entry in alerts.iter().filter_map(|id| cx.view.alerts.get(id.0)) {
+            let Some(own) = cx.view.acknowledgement(entry, cx.now) else { continue };
+            found.covered += 1;
+            found.authors.insert(&own.created_by);
+            found.first = found.first.filter(|it| it.ends_at <= own.ends_at).or(Some(own));
+            found.ids.extend(all.all_active(entry.nflog_hash, cx.now).map(|it| &*it.id));
+        }
+        found
+    }
+
+    /// Renders the line of a row that says who has its alerts, and who is notified next.
+    pub(super) fn line(
+        &self,
+        cx: Context<'_>,
+        holder: Option<Markup>,
+        next: Option<&DueStep>,
+    ) -> Markup {
+        html! {
+            @if self.first.is_some() || holder.is_some() || next.is_some() {
+                span.call {
+                    @if let Some(holder) = holder { span.holder { (holder) } }
+                    @if let Some(it) = self.first {
+                        span.by title=(short(&it.comment, 200)) {
+                            @if self.covered < self.total {
+                                (grouped(self.covered)) " of " (grouped(self.total)) " "
+                            }
+                            "acknowledged by " bdi { (short(&it.created_by, 40)) }
+                            @match self.authors.len() {
+                                1 => { " until " (cx.time(it.ends_at)) },
+                                count => { " and " (plural(count - 1, "other")) },
+                            }
+                        }
+                    }
+                    @if let Some(next) = next { span { "next: " (step(cx, next)) } }
+                }
+            }
+        }
+    }
+
+    /// Renders the buttons. `link` leads to the acknowledge page of the alerts; the script reads
+    /// their matchers from it.
+    pub(super) fn buttons(
+        &self,
+        cx: Context<'_>,
+        alerts: &[&Entry],
+        link: &str,
+        is_main: bool,
+    ) -> Markup {
+        if !cx.may_act_on(Permission::Acknowledge, alerts) {
+            return html! {};
+        }
+        html! {
+            @if self.covered < self.total {
+                button.only-script.main[is_main] type="button" data-take { "Acknowledge" }
+                a.btn.no-script.main[is_main] data-acknowledge=(seen::token(alerts))
+                    data-at=(seen::time(alerts, cx.now)) href=(link) { "Acknowledge…" }
+            } @else {
+                a.btn.no-script href=(link) { "Unacknowledge…" }
+            }
+            @if !self.ids.is_empty() {
+                button.only-script type="button" data-leave=(acknowledgement_ids(cx, alerts))
+                    data-link=(link)
+                    data-others[self.covers_others(cx, alerts)] { "Unacknowledge" }
+            }
+        }
+    }
+
+    /// Returns whether one of the acknowledgements was also given for an alert not in `alerts`.
+    fn covers_others(&self, cx: Context<'_>, alerts: &[&Entry]) -> bool {
+        let shown = alerts.iter().map(|it| it.nflog_hash).collect();
+        let mut all = self.ids.iter().filter_map(|id| cx.view.acknowledgements().get(id));
+        all.any(|it| other_alerts(it, &shown).next().is_some())
+    }
+}
+
+/// Returns the IDs of all active acknowledgements of some alerts, separated by spaces.
+pub(super) fn acknowledgement_ids(cx: Context<'_>, alerts: &[&Entry]) -> String {
+    let known = cx.view.acknowledgements();
+    let active = alerts.iter().flat_map(|entry| known.all_active(entry.nflog_hash, cx.now));
+    Vec::from_iter(BTreeSet::from_iter(active.map(|one| &*one.id))).join(" ")
+}
+
+/// Returns the hashes of an acknowledgement's alerts that are not `shown`.
+pub(super) fn other_alerts(
+    it: &Acknowledgement,
+    shown: &BTreeSet<u64>,
+) -> impl Iterator<Item = u64> {
+    it.alerts.iter().copied().filter(|hash| !shown.contains(hash))
+}
+
+/// Says who acknowledged, and until when.
+pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Markup {
+    html! {
+        "Acknowledged by " bdi { (short(&it.created_by, 60)) } " at " (cx.time(it.starts_at))
+        ", until " (cx.time(it.ends_at)) "."
+    }
+}
+
+/// Returns the next page for some alerts: a step or, at the end of an acknowledgement, the page of
+/// the person on call.
+pub(super) fn next_page(cx: Context<'_>, alerts: &[AlertId]) -> Option<DueStep> {
+    let (view, now) = (cx.view, cx.now);
+    let after_acknowledgement = |id: &AlertId| {
+        let entry = view.alerts.get(id.0).filter(|it| view.acknowledgement(it, now).is_some())?;
+        let step = view.all_steps(*id, entry, now).into_iter().find(|it| it.due_at > now);
+        step.filter(|_| !view.is_escalation_muted(*id, entry, now))
+    };
+    let pages = alerts.iter().filter_map(after_acknowledgement);
+    pages.chain(view.next_step(alerts, now)).min_by_key(|it| it.due_at)
+}
+
+/// Names whom a step pages, and when.
+pub(super) fn step(cx: Context<'_>, step: &DueStep) -> Markup {
+    let who = people::paged_by(cx, &step.receiver, step.due_at);
+    html! { bdi { (who) } " at " (cx.time(step.due_at)) }
+}
+
+/// Renders a link to the form that escalates some alerts, if they have a next step or somebody on
+/// call could be paged. For one alert, it names whom the next step would page.
+pub(super) fn escalate_link(cx: Context<'_>, alerts: &[AlertId], link: &str) -> Markup {
+    let entries = alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
+    let entries = entries.filter(|it| cx.may_act_on(Permission::Acknowledge, &[it.1]));
+    let has_choice = !cx.view.config.extensions().schedules.targets.is_empty()
+        && entries.clone().take(PAGE_ALERTS_MAX).any(|(id, entry)| {
+            !entry.alert.is_resolved(cx.now) && !cx.view.is_escalation_muted(id, entry, cx.now)
+        });
+    let mut next = entries
+        .take(PAGE_ALERTS_MAX)
+        .map(|(id, it)| cx.view.next_by_hand(id, it, cx.user(), cx.now));
+    let next = next.find(|it| !it.is_empty()).or_else(|| has_choice.then(Vec::new));
+    html! { @if let Some(next) = next {
+        a.btn.escalate href=(Purpose::Escalate.link(link)) {
+            @match (alerts, &*next) {
+                ([_], [one]) => span { "Escalate to " bdi { (people::paged_by(cx, one, cx.now)) } "…" },
+                _ => "Escalate…",
+            }
+        }
+    } }
+}
+
+/// Returns the steps that follow a notification to `source` of an alert with these labels, the
+/// earliest first.
+pub(super) fn configured_steps<'a>(
+    cx: Context<'a>,
+    source: &'a str,
+    labels: &'a Labels,
+) -> impl Iterator<Item = &'a EscalationStep> {
+    let policies = cx.view.config.extensions().steps.matching(source, labels);
+    let mut steps = Vec::from_iter(policies.flat_map(|it| &it.steps));
+    steps.sort_by_key(|it| it.after);
+    steps.into_iter()
+}

@@ -1,0 +1,114 @@
+//! The people behind receivers: who has an alert, and why.
+
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
+
+use campana_base::{id::AlertId, time::Timestamp};
+use campana_model::{
+    alert::Entry,
+    on_call::{DueStep, Duty},
+};
+use maud::{Markup, html};
+
+use super::{
+    context::Context,
+    formatting::{brief, of_total, short},
+    notified::{DeliveryStatus, ReceiverStatus, receiver_statuses},
+};
+
+/// Maximum characters of the name of a person or a receiver.
+const NAME_MAX: usize = 60;
+
+/// Names the person behind a receiver with their role, or else the receiver: `eli (backup)`.
+pub(super) fn name(receiver: &str, duty: Option<&Duty>) -> String {
+    let name = short(duty.and_then(|it| it.person.as_deref()).unwrap_or(receiver), NAME_MAX);
+    match duty.and_then(Duty::role) {
+        Some(role) => format!("{name} ({role})"),
+        None => name,
+    }
+}
+
+/// Names whom a receiver pages at a time.
+pub(super) fn paged_by(cx: Context<'_>, receiver: &Arc<str>, at: Timestamp) -> String {
+    let roster = cx.view.roster();
+    let channel = roster.selected(receiver, at).last().unwrap_or(receiver);
+    name(channel, Some(&roster.paged_by(receiver, at)))
+}
+
+/// Says how a person came to have an alert that fires since a time, unless by a regular shift.
+pub(super) fn takeover(
+    duty: &Duty,
+    firing_since: Timestamp,
+    clock: &dyn Fn(Timestamp) -> String,
+) -> Option<String> {
+    let since = duty.since.filter(|at| *at > firing_since).map(clock);
+    match (&duty.override_by, since) {
+        (Some(author), _) => Some(format!("override by {}", short(author, NAME_MAX))),
+        (None, since) => since.map(|at| format!("handoff at {at}")),
+    }
+}
+
+/// Says why a step is due, unless it is the first notification.
+pub(super) fn step_reason(cx: Context<'_>, entry: &Entry, step: &DueStep) -> Option<String> {
+    match cx.view.schedule(cx.now).request_of(entry.nflog_hash, step) {
+        _ if step.is_first() => None,
+        Some(it) => Some(format!("escalated by {}", short(&it.created_by, NAME_MAX))),
+        _ if step.is_responder => Some("paged by hand".to_string()),
+        _ if step.is_repeat => Some("repeated escalation".to_string()),
+        _ => Some(format!("escalation step after {}", brief(step.after))),
+    }
+}
+
+/// Returns the last step that an unacknowledged, unmuted alert has reached.
+fn reached(cx: Context<'_>, id: AlertId, entry: &Entry) -> Option<DueStep> {
+    let steps = cx.view.all_steps(id, entry, cx.now);
+    let last =
+        steps.into_iter().filter(|it| it.due_at <= cx.now).max_by_key(|it| (it.due_at, it.after));
+    last.filter(|_| !cx.view.is_escalation_muted(id, entry, cx.now))
+}
+
+/// As [`holder`], for a page that does not have the statuses. They cost a pass over all groups.
+pub(super) fn find_holder(cx: Context<'_>, alerts: &[AlertId]) -> Option<Markup> {
+    if !cx.view.schedule(cx.now).has_steps() {
+        return None;
+    }
+    holder(cx, alerts.iter().copied(), &receiver_statuses(cx, &[alerts])[0])
+}
+
+/// Says who has the first unacknowledged of some alerts, given the statuses of their receivers:
+/// `eli (backup), paged 00:21, no answer`.
+pub(super) fn holder(
+    cx: Context<'_>,
+    alerts: impl Iterator<Item = AlertId>,
+    receivers: &[ReceiverStatus],
+) -> Option<Markup> {
+    if !cx.view.schedule(cx.now).has_steps() {
+        return None;
+    }
+    let mut entries = alerts.filter_map(|id| Some((id, cx.view.alerts.get(id.0)?)));
+    let (id, entry) = entries.find(|it| cx.view.acknowledgement(it.1, cx.now).is_none())?;
+    let step = reached(cx, id, entry)?;
+    let channel = cx.view.roster().selected(&step.receiver, cx.now).last();
+    let to = receivers.iter().find(|it| it.receiver == *channel.unwrap_or(&step.receiver))?;
+    let since = entry.alert.starts_at.at;
+    let takeover = to.duty.as_ref().and_then(|it| takeover(it, since, &|at| cx.clock(at)));
+    let reasons = Vec::from_iter(step_reason(cx, entry, &step).into_iter().chain(takeover));
+    let is_person = to.duty.as_ref().is_some_and(|it| it.person.is_some());
+    Some(html! {
+        b { bdi { (paged_by(cx, &step.receiver, cx.now)) } }
+        @match to.status {
+            DeliveryStatus::Notified(at) if at >= step.due_at => {
+                (if is_person { ", paged " } else { ", notified " }) (cx.time(at))
+                @if let Some(part) = of_total(to.notified, to.total) { " for " (part) " alerts" }
+                ", no answer"
+            },
+            DeliveryStatus::Failing(_) => span.crit { ", not reached: delivery is failing" },
+            _ => ", being notified",
+        }
+        @if !reasons.is_empty() { " · " bdi { (reasons.join(", ")) } }
+    })
+}
