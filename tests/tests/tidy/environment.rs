@@ -1,4 +1,4 @@
-//! `cli::ENVIRONMENT` against the code that reads environment variables.
+//! `settings::ENVIRONMENT` against the code that reads environment variables.
 //!
 //! The runtimes pass only the listed variables to core. Unit tests build the environment
 //! themselves, so they do not notice a variable that is missing from the list.
@@ -13,7 +13,7 @@ use super::{
 };
 
 /// The file that defines the list.
-const LIST: &str = "core/src/cli.rs";
+const LIST: &str = "core/config/src/settings.rs";
 
 #[test]
 fn runtimes_pass_exactly_the_variables_that_core_reads() {
@@ -24,10 +24,10 @@ fn runtimes_pass_exactly_the_variables_that_core_reads() {
     let missing = read.iter().filter(|(name, _)| !ENVIRONMENT.contains(&name.as_str()));
     let unused = ENVIRONMENT.iter().filter(|name| !read.contains_key(**name));
     let problems: Vec<String> = missing
-        .map(|(name, path)| format!("{path}: {name} is read; add it to cli::ENVIRONMENT"))
+        .map(|(name, path)| format!("{path}: {name} is read; add it to settings::ENVIRONMENT"))
         .chain(unused.map(|name| format!("{LIST}: {name} is listed, but no code reads it")))
         .collect();
-    report("cli::ENVIRONMENT lists the variables that core reads", &problems);
+    report("settings::ENVIRONMENT lists the variables that core reads", &problems);
 }
 
 /// Returns the variable names among the string literals of a file that uses the environment.

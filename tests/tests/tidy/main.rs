@@ -3,8 +3,8 @@
 
 mod environment;
 mod ignored;
-mod layers;
 mod manifests;
+mod modules;
 mod notifier;
 mod shape;
 mod source;

@@ -59,7 +59,10 @@ fn versions_are_written_once() {
                 continue;
             }
             let own = |(_, line): &&(usize, &str)| {
-                line.contains('=') && !line.contains("workspace = true")
+                // A path alone names no version, and `cargo package` drops such a dev-dependency.
+                let is_path = line.contains("{ path = ") && !line.contains("version");
+                let is_for_tests = name == "dev-dependencies" && is_path;
+                line.contains('=') && !line.contains("workspace = true") && !is_for_tests
             };
             for (number, line) in lines.iter().filter(own) {
                 problems

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
+    modules::in_cycles,
     report,
     source::{after_closing, sources, words},
 };
 
-const ROOT: &str = "engine::notifier";
+const ROOT: &str = "notifier";
 
 /// The directories of the lower floors, low to high. Every other file is wiring.
 const FLOORS: [&str; 3] = ["facts", "stages", "components"];
@@ -15,7 +16,7 @@ const FLOORS: [&str; 3] = ["facts", "stages", "components"];
 /// Returns the code of each module of the notifier, by its path from the root of the crate.
 fn modules() -> BTreeMap<String, String> {
     let all = sources().into_iter().filter_map(|source| {
-        let module = source.path.strip_prefix("core/src/")?.strip_suffix(".rs")?.replace('/', "::");
+        let module = source.path.strip_prefix("core/dispatch/src/")?.strip_suffix(".rs")?.replace('/', "::");
         let is_own = module.starts_with(ROOT) && !module.ends_with("::tests");
         is_own.then_some((module, source.product))
     });
@@ -23,13 +24,13 @@ fn modules() -> BTreeMap<String, String> {
 }
 
 fn floor(module: &str) -> usize {
-    let directory = module.split("::").nth(2);
+    let directory = module.split("::").nth(1);
     FLOORS.iter().position(|floor| Some(*floor) == directory).unwrap_or(FLOORS.len())
 }
 
 /// Returns the component that a module belongs to, if any.
 fn component(module: &str) -> Option<&str> {
-    module.strip_prefix("engine::notifier::components::")?.split("::").next()
+    module.strip_prefix("notifier::components::")?.split("::").next()
 }
 
 /// Expands the braces of a `use` tree without white space.
@@ -53,13 +54,13 @@ fn expand(tree: &str) -> Vec<String> {
 fn imports(modules: &BTreeMap<String, String>) -> BTreeMap<&str, BTreeSet<&str>> {
     let mut imports = BTreeMap::<&str, BTreeSet<&str>>::new();
     for (module, code) in modules {
-        let (parent, _) = module.rsplit_once("::").expect("it is below the engine");
+        let parent = module.rfind("::").map_or("", |at| &module[..at + "::".len()]);
         for at in words(code, "use") {
             let (tree, _) = code[at + "use".len()..].split_once(';').expect("a statement ends");
             for path in expand(&String::from_iter(tree.split_whitespace())) {
                 let absolute = match path.split_once("::") {
                     Some(("crate", rest)) => format!("{rest}::"),
-                    Some(("super", rest)) => format!("{parent}::{rest}::"),
+                    Some(("super", rest)) => format!("{parent}{rest}::"),
                     Some(("self", rest)) => format!("{module}::{rest}::"),
                     _ => continue,
                 };
@@ -104,16 +105,8 @@ fn a_file_of_the_notifier_uses_no_higher_floor_and_no_other_component() {
 #[test]
 fn the_files_of_the_notifier_form_no_cycle() {
     let modules = modules();
-    let mut remaining = imports(&modules);
-    assert!(remaining["engine::notifier::decide"].contains("engine::notifier::stages::dedup"));
-    // A module that imports none of the remaining ones is in no cycle.
-    loop {
-        let names = BTreeSet::from_iter(remaining.keys().copied());
-        remaining.retain(|_, used| !used.is_disjoint(&names));
-        if remaining.len() == names.len() {
-            break;
-        }
-    }
-    let problems = Vec::from_iter(remaining.keys().map(ToString::to_string));
+    let imports = imports(&modules);
+    assert!(imports["notifier::decide"].contains("notifier::stages::dedup"));
+    let problems = in_cycles(imports);
     report("the notifier has no import cycle; these are in one, or import from one", &problems);
 }
