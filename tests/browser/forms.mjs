@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { assert, inspect, open, screenshot, see, text } from "./lib.mjs";
 import { post, postAlerts } from "./seed.mjs";
 
-const SOURCES = new URL("../../core/src/ui/", import.meta.url);
+const SOURCES = new URL("../../core/web/src/ui/", import.meta.url);
 const FIELDS = "input:visible, select:visible, textarea:visible";
 const LIST = "/?q=instance=enter-open";
 const PREVIEW = /^GET \/silences\/new\?show=&(?!.*\b(with|without|more)=)/;

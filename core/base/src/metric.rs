@@ -1,4 +1,4 @@
-//! The values that metrics are made of. `campana-core` collects and prints them.
+//! The values that metrics are made of. `campana-snapshot` collects and prints them.
 
 mod failure;
 mod kinds;

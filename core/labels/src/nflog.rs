@@ -1,4 +1,4 @@
-//! The parts of the notification log that integrations see. The log is in `campana-core`.
+//! The parts of the notification log that integrations see. The log is in `campana-model`.
 
 use alloc::{string::String, sync::Arc};
 use core::{cmp::Ordering, fmt};

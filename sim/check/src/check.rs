@@ -1,7 +1,7 @@
 //! The checker: tests a [`Run`] against the invariants, one in each file.
 //!
 //! Rule numbers are those of docs/reference/delivery.md. The checker uses nothing from
-//! `campana-core`.
+//! the crates in `core`.
 
 mod answers;
 mod calls;

@@ -106,7 +106,7 @@ fn assert_exports(directory: &Path, source: &str, expected: &Value) {
 
 #[test]
 fn the_api_keeps_its_released_operations_and_fields() {
-    let current = api_items(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/src/api"));
+    let current = api_items(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/web/src/api"));
     for release in releases_with("openapi.yaml", 6) {
         let released = api_items(&release);
         assert!(released.contains("/paths//whoami/get/responses/200"), "{released:#?}");

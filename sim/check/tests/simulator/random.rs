@@ -351,6 +351,9 @@ fn the_model_and_the_checker_use_nothing_from_core() {
     let modules = modules.filter_map(|it| Some(it.ok()?.path().file_stem()?.to_str()?.to_owned()));
     let mut forbidden: Vec<String> = modules.filter(|it| !independent.contains(&&**it)).collect();
     forbidden.push("campana_core".to_owned());
+    let core = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../core")).expect("core");
+    let directories = core.map(|entry| entry.expect("a readable directory").file_name());
+    forbidden.extend(directories.map(|name| format!("campana_{}", name.display())));
     for (path, text) in independent.into_iter().flat_map(sources) {
         let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         for line in code {
