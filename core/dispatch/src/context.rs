@@ -24,10 +24,15 @@ use crate::{notification_log::NotificationLog, sender::is_sent_by, state::StateR
 
 /// The state that the notifier and on-call borrow for one call.
 pub struct Context<'a> {
+    /// The configuration, the alerts and the groups, with the time of the call.
     pub state: StateRef<'a>,
+    /// The last notified state and the pending notifications of each group and integration.
     pub log: &'a mut NotificationLog,
+    /// The on-call records, such as acknowledgements, escalation counts and sent messages.
     pub records: &'a mut OnCallStore,
+    /// The health of all receivers.
     pub health: &'a HealthTracker,
+    /// This member's view of the cluster; `None` if clustering is disabled.
     pub cluster: Option<&'a Cluster>,
     /// Whether this member has the state of its peers, or has stopped waiting for it.
     pub is_synced: bool,

@@ -43,6 +43,7 @@ pub struct Dispatcher {
     silence_ends: BTreeSet<(Timestamp, silence::Id)>,
     window_ends: WindowEnds,
     peer_expiries: PeerExpiries,
+    /// The notifications to retry between two flushes.
     pub retries: Retries,
 }
 
@@ -133,6 +134,7 @@ pub(super) fn mute<'r>(
 }
 
 impl Dispatcher {
+    /// Creates a dispatcher that tracks no mutes and has no retries yet.
     pub fn new(external_url: Arc<str>, flushes_on_unmute: bool) -> Self {
         Self {
             external_url,
@@ -300,10 +302,12 @@ impl Dispatcher {
         ended
     }
 
+    /// Returns the base URL for the links in notifications.
     pub const fn external_url(&self) -> &Arc<str> {
         &self.external_url
     }
 
+    /// Returns whether an expired silence triggers a flush (`--dispatch.flush-on-unmute`).
     pub const fn flushes_on_unmute(&self) -> bool {
         self.flushes_on_unmute
     }

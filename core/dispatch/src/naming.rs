@@ -5,6 +5,7 @@ use alloc::{string::ToString as _, sync::Arc};
 use campana_integrations::{Integration, integration::METRIC_NAMES};
 use campana_model::{decision_log::IntegrationId, nflog};
 
+/// Returns an integration's kind and index, which identify it within its receiver.
 pub const fn integration_id(integration: &Integration) -> IntegrationId {
     IntegrationId { name: integration.name, index: integration.index }
 }

@@ -1,10 +1,10 @@
-//! The notification log: the last notified state of each integration, and the [`ledger`] of the
+//! The notification log: the last notified state of each integration, and the ledger of the
 //! alerts that are pending for it.
 //!
 //! Entries are shared with peers. An alert is *pending* from the flush that finds it due until it
 //! is delivered; that is local, and is stored with the entry so that it survives a restart. An
-//! alert is *unconfirmed* (see [`campana_model::nflog::notified`]) if the receiver may or may not consider
-//! it firing.
+//! alert is *unconfirmed* (see [`campana_model::nflog::notified`]) if the receiver may or may
+//! not consider it firing.
 
 mod backlog;
 mod destinations;
@@ -131,8 +131,11 @@ enum Uncertainty {
 /// Pending alerts that will never be delivered as firing.
 #[derive(Debug)]
 pub struct Abandoned {
+    /// The group and integration for which the alerts were pending.
     pub key: Key,
+    /// Copies of the abandoned alerts.
     pub alerts: Arc<[NotificationAlert]>,
+    /// Why the alerts were abandoned, as a phrase for the error message.
     pub reason: &'static str,
 }
 
@@ -177,6 +180,7 @@ pub(super) struct Accepted<'a> {
 }
 
 impl NotificationLog {
+    /// Creates a log with these entries and no pending notifications.
     pub fn new(entries: nflog::Log, retention: Duration) -> Self {
         let has_had_deferred = entries.all().any(|(_, entry)| has_deferred(entry));
         Self {
@@ -213,6 +217,7 @@ impl NotificationLog {
         self.ledger.adopt(pending);
     }
 
+    /// Returns the log entries, which are shared with peers.
     pub const fn entries(&self) -> &nflog::Log {
         &self.entries
     }
@@ -221,14 +226,17 @@ impl NotificationLog {
         self.retention
     }
 
+    /// Returns the last notified state of a group and integration, even if its entry has expired.
     pub fn get(&self, key: &Key) -> Option<&Notified> {
         self.entries.notified(key)
     }
 
+    /// Returns the notification that is due under a key and has not been delivered, if any.
     pub fn pending(&self, key: &Key) -> Option<&Pending> {
         self.ledger.pending().get(key)
     }
 
+    /// Returns all pending notifications, ascending by key.
     pub fn all_pending(&self) -> impl Iterator<Item = (&Key, &Pending)> {
         self.ledger.pending().iter()
     }
@@ -243,6 +251,7 @@ impl NotificationLog {
         self.get(key).is_some_and(|entry| entry.awaits(hash))
     }
 
+    /// Returns whether [`poll`](Self::poll) has a change to journal or gossip.
     #[inline]
     pub fn has_changes(&self) -> bool {
         !self.changes.is_empty()

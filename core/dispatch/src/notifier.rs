@@ -5,12 +5,12 @@
 //! | Floor | Contents |
 //! |---|---|
 //! | Wiring | This file and those directly in `notifier/`. Only they see the [`Notifier`] |
-//! | [`components`] | The parts that own state |
-//! | [`stages`] | The steps of one decision, as functions of facts |
-//! | [`facts`] | Shared types, and questions about the engine's state |
+//! | `components` | The parts that own state |
+//! | `stages` | The steps of one decision, as functions of facts |
+//! | `facts` | Shared types, and questions about the engine's state |
 //!
-//! There is at most one delivery per group and integration. [`submit`] opens it, [`decide`] runs
-//! the stages before each attempt, and [`results`] takes the outcome.
+//! There is at most one delivery per group and integration. `submit` opens it, `decide` runs
+//! the stages before each attempt, and `results` takes the outcome.
 
 mod components;
 mod decide;
@@ -123,6 +123,7 @@ struct Decided {
 
 // Passing each event of a delivery to the owner of its role.
 impl Notifier {
+    /// Creates a notifier with no open notifications. `external_url` is the base URL for links.
     pub fn new(
         now: Now,
         settings: &Settings,
@@ -354,6 +355,7 @@ impl Notifier {
 
 // Access for the engine and its observers.
 impl Notifier {
+    /// Returns the deliveries, which make and retry the attempts.
     pub const fn deliveries(&self) -> &Deliveries {
         &self.deliveries
     }
@@ -363,6 +365,7 @@ impl Notifier {
         &mut self.deliveries
     }
 
+    /// Returns the groups whose last flush held a notification back after a start or a pause.
     pub const fn withheld(&mut self) -> &mut Withheld {
         &mut self.withheld
     }

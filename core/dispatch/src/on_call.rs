@@ -1,4 +1,4 @@
-//! On-call: [acknowledgements](acknowledge), [escalations](escalator) and [heartbeats]. All three
+//! On-call: [acknowledgements](acknowledge), escalations and heartbeats. All three
 //! keep their records in the [`OnCallStore`], which the engine publishes after each call.
 
 pub mod acknowledge;
@@ -114,6 +114,7 @@ impl OnCall {
         self.heartbeats.write_all(now, records);
     }
 
+    /// Returns when the next escalation or heartbeat timer is due, or an acknowledgement expires.
     pub fn deadline(&self, now: Now) -> Option<Deadline> {
         let expiry = self.expiries.first().map(|(at, _)| now.instant + at.since(now.wall));
         let expiry = expiry.map(|at| Deadline { at, reason: Reason::Group });
@@ -418,6 +419,7 @@ impl OnCall {
         if is_due { Vec::new() } else { core::mem::take(&mut self.false_alarms) }
     }
 
+    /// Returns the status of each configured heartbeat, shared with the caller rather than copied.
     pub fn heartbeat_statuses(&self) -> Arc<Vec<HeartbeatStatus>> {
         self.heartbeats.statuses()
     }

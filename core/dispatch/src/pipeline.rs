@@ -1,7 +1,7 @@
 //! The muting stages that a flush goes through before any notification is sent.
 //!
 //! The order is Alertmanager's: inhibition, active time, mute time, silence. The alerts of
-//! heartbeats then have a [grace period](heartbeat_grace). Waiting for the cluster, deduplication,
+//! heartbeats then have a grace period. Waiting for the cluster, deduplication,
 //! retries and the notification log follow per integration, in [`crate::delivery`] and
 //! [`crate::notifier`]. Each stage returns a decision with its reason. The remaining stages are
 //! skipped once no alert is left.
@@ -23,6 +23,7 @@ use campana_snapshot::metrics::Suppressed;
 /// A flush on its way through the stages.
 #[derive(Debug)]
 pub struct Flush<'a> {
+    /// The route of the flushed group.
     pub route: &'a Route,
     /// The wall clock time at which the tick was due. Time intervals are evaluated at this time.
     pub(super) tick: Timestamp,

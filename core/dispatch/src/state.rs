@@ -70,6 +70,7 @@ struct Scratch {
 }
 
 impl State {
+    /// Creates a state without alerts or silences. `seed` determines the IDs of new silences.
     pub fn new(now: Now, settings: &Settings, config: Arc<Config>, seed: Seed) -> Self {
         let limit = |value| usize::try_from(value).unwrap_or(usize::MAX);
         let limits = silence::Limits {
@@ -104,26 +105,32 @@ impl State {
         }
     }
 
+    /// Returns the active configuration.
     pub const fn config(&self) -> &Arc<Config> {
         &self.config
     }
 
+    /// Returns the stored alerts, including resolved ones that have not been swept yet.
     pub const fn alerts(&self) -> &Store {
         &self.alerts
     }
 
+    /// Returns the aggregation groups, with their flush timers.
     pub const fn groups(&self) -> &Groups {
         &self.groups
     }
 
+    /// Returns the silences, including expired ones that have not been swept yet.
     pub const fn silences(&self) -> &Silences {
         &self.silences
     }
 
+    /// Returns the inhibition rules, with the index of their source alerts.
     pub const fn inhibitor(&self) -> &Inhibitor {
         &self.inhibitor
     }
 
+    /// Returns the tracker of this process's start, pauses and warm-up.
     pub const fn downtime(&self) -> &Downtime {
         &self.downtime
     }
@@ -151,6 +158,7 @@ impl State {
         known
     }
 
+    /// Takes back the buffer from [`find_posted`](Self::find_posted), for the next batch.
     pub fn recycle(&mut self, known: Vec<Option<AlertId>>) {
         self.scratch.known = known;
     }
@@ -193,18 +201,25 @@ impl State {
         self.silences.expire(now, &id.0)
     }
 
+    /// Marks a silence that has ended by itself as explicitly expired, for the peers whose clocks
+    /// have not reached its end. Returns whether the silence changed.
     pub fn confirm_silence_end(&mut self, now: Timestamp, id: &silence::Id) -> bool {
         self.silences.confirm_end(now, &id.0)
     }
 
+    /// Starts the silences that arrived before the other half of their edit, which was just merged
+    /// and has the update time `of`. Returns their IDs.
     pub fn start_successors(&mut self, now: Timestamp, of: Timestamp) -> Vec<silence::Id> {
         self.silences.start_successors(now, of)
     }
 
+    /// Removes a silence at once, regardless of the retention, given a version that has `ended`.
     pub fn remove_silence(&mut self, now: Timestamp, ended: Silence) {
         self.silences.remove(now, ended);
     }
 
+    /// As [`merge_silence`](Self::merge_silence), but an expiry or an edit from a peer with a
+    /// faster clock applies at once.
     pub fn merge_peer_silence(&mut self, now: Timestamp, silence: Silence) -> bool {
         self.silences.merge_from_peer(now, silence)
     }
@@ -232,12 +247,17 @@ impl State {
 
 /// The engine's state, borrowed for one call.
 pub struct StateRef<'a> {
+    /// The time of the call, by the wall clock and the monotonic clock.
     pub now: Now,
+    /// The active configuration.
     pub config: &'a Config,
+    /// The stored alerts, including resolved ones that have not been swept yet.
     pub alerts: &'a mut Store,
+    /// The aggregation groups, with their flush timers.
     pub groups: &'a mut Groups,
     pub(super) silences: &'a Silences,
     pub(super) inhibitor: &'a Inhibitor,
+    /// The tracker of this process's start, pauses and warm-up.
     pub downtime: &'a Downtime,
     lapses: &'a Lapses,
     pub(super) scratch: &'a mut pipeline::Scratch,

@@ -19,7 +19,9 @@ pub const NO_FLUSH: FlushId = FlushId(u64::MAX);
 pub struct Submission {
     /// The group; `None` for a fallback digest.
     pub(super) group: Option<GroupId>,
+    /// The flush that waits for the deliveries; [`NO_FLUSH`] if none does.
     pub flush_id: FlushId,
+    /// The alerts and labels to send, shared by the deliveries.
     pub notification: Arc<Notification>,
     pub(super) hashes: Hashes,
     pub(super) group_interval: Duration,

@@ -37,6 +37,7 @@ pub struct Retries {
 /// What a retry is for.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
+    /// The notification of a group that has already flushed, for one integration.
     Notification(Key),
     /// A call that nobody has answered.
     Redial(Key),
@@ -49,16 +50,21 @@ pub enum Subject {
 /// A retry whose group was found.
 #[derive(Debug)]
 pub struct Retry {
+    /// The group to notify about.
     pub group: GroupId,
+    /// The notification log key, which selects the one integration to retry.
     pub key: Key,
+    /// Whether the retry repeats a call that nobody has answered.
     pub is_redial: bool,
 }
 
 impl Retries {
+    /// Schedules a retry that becomes due at `at`.
     pub fn add(&mut self, at: Instant, subject: Subject) {
         self.requested.insert((at, subject));
     }
 
+    /// Returns when the next retry is due; `None` if none is scheduled.
     #[inline]
     pub fn next_at(&self) -> Option<Instant> {
         let requested_at = self.requested.first().map(|(at, _)| *at);

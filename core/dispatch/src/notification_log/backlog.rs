@@ -30,6 +30,7 @@ pub struct Backlog<'a> {
 }
 
 impl<'a> Backlog<'a> {
+    /// Returns whether no recipient lacks a page, a resolution or a repeat.
     pub const fn is_empty(self) -> bool {
         self.common.is_empty() && self.deferred.is_empty()
     }

@@ -66,6 +66,7 @@ struct LastState {
 }
 
 impl EntryGroups {
+    /// Finds the group of each log entry, with one pass over the groups and one over the log.
     pub fn of(state: &StateRef<'_>, log: &NotificationLog) -> Self {
         let mut by_key: Map<(&str, &str), GroupId> = Map::new();
         by_key.reserve(state.groups.len());
@@ -109,6 +110,7 @@ pub fn is_outside(now: Timestamp, entry: &alert::Entry) -> bool {
     entry.groups == 0 && !entry.routes.is_empty() && entry.alert.is_resolved(now)
 }
 
+/// Returns the key of the group that an alert belongs to under a route.
 pub fn group_key(route: &Route, entry: &alert::Entry) -> Arc<str> {
     route.group_key(&route.group_labels(&entry.alert.labels)).into()
 }

@@ -16,6 +16,7 @@ const FORMER_PLACES_MAX: usize = 64;
 /// A configuration, and the destinations that its receivers have had before.
 #[derive(Debug, PartialEq, Eq)]
 pub struct KnownConfig {
+    /// The configuration's receivers and integrations, as names and hashes.
     pub outline: Arc<Outline>,
     /// The places that a receiver has lost, newest first. They go with the receiver.
     former: BTreeMap<Arc<str>, Vec<u64>>,

@@ -10,7 +10,8 @@
 //! them: in `record_delivery`, in `forget`, and when a peer's entry wins. `Decided`, `Attempted`
 //! and `Deferred` replace a whole list, so they end the pages that they omit.
 //!
-//! In simulations, `engine::self_check` asserts that every pending page has a carrier.
+//! In simulations, `campana-core`'s `engine::self_check` asserts that every pending page has a
+//! carrier.
 
 #[cfg(test)]
 mod tests;
@@ -198,12 +199,12 @@ impl NotificationLog {
         self.get(key).map_or(&[], |entry| &entry.notes().deferred)
     }
 
-    /// Returns `false` if no entry has [deferred](Self::deferred) recipients, without a search.
+    /// Returns `false` if no entry has deferred recipients, without a search.
     pub const fn may_have_deferred(&self) -> bool {
         self.has_had_deferred
     }
 
-    /// Returns the keys with [deferred](Self::deferred) recipients. It may scan the whole log.
+    /// Returns the keys with deferred recipients. It may scan the whole log.
     pub fn deferred_keys(&self) -> impl Iterator<Item = &Key> {
         let entries = self.has_had_deferred.then(|| self.entries().all()).into_iter().flatten();
         entries.filter(|(_, entry)| super::has_deferred(entry)).map(|(key, _)| key)

@@ -48,9 +48,18 @@ pub struct OldPage {
 #[serde(rename_all = "kebab-case")]
 pub enum Origin {
     /// It was still undelivered at `old_at`.
-    Outage { old_at: Timestamp, was_peer_unreachable: bool },
+    Outage {
+        /// When the page became too old to stay in its group.
+        old_at: Timestamp,
+        /// Whether this member was down or lacked a peer's state, so that a peer may have delivered
+        /// the page.
+        was_peer_unreachable: bool,
+    },
     /// The message of `sent_at` did not arrive. The next one is its last.
-    FailedReceipt { sent_at: Timestamp },
+    FailedReceipt {
+        /// The time of the message whose receipt reported the failure.
+        sent_at: Timestamp,
+    },
 }
 
 /// What an old page waits for.
@@ -60,7 +69,14 @@ pub enum Stage {
     /// For a summary.
     Due,
     /// For the resolution of the summary with this group key and time, or else for its receipt.
-    Sent { summary: String, at: Timestamp, is_resolved: bool },
+    Sent {
+        /// The group key of the summary.
+        summary: String,
+        /// When the summary's content was current, which identifies its message.
+        at: Timestamp,
+        /// Whether the summary's resolution has been sent.
+        is_resolved: bool,
+    },
     /// For a fallback receiver, because its last message did not arrive either.
     Exhausted,
 }
@@ -167,6 +183,7 @@ impl OldPages {
 }
 
 impl NotificationLog {
+    /// Returns the pages of resolved alerts that have left their groups, for all integrations.
     pub const fn old_pages(&self) -> &OldPages {
         &self.old_pages
     }

@@ -26,6 +26,7 @@ pub enum Mover {
     /// This member: the first one at a reload, and each one at its start, when it has no position
     /// yet. An entry names its integration, so it does not move a second time.
     ThisMember,
+    /// Another member, the first in the cluster. This member leaves the shared entries to it.
     FirstMember,
 }
 

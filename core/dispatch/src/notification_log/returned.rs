@@ -57,6 +57,7 @@ impl ReturnedEntries {
         Self { keys, alerts, resolved_at }
     }
 
+    /// Returns whether no entry is left to check.
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }

@@ -54,6 +54,8 @@ use crate::{
 
 // The timer, and the events that set it.
 impl Notifier {
+    /// Returns whether [`run_background_work`](Self::run_background_work) is due. During a shutdown
+    /// it never is.
     #[inline]
     pub fn is_background_work_due(&self, now: Instant) -> bool {
         self.background_work_at.is_some_and(|at| at <= now) && !self.is_stopping
@@ -191,6 +193,7 @@ impl Notifier {
 
 // Messages and polls.
 impl Notifier {
+    /// Returns whether a round of polls for receipts and replies is scheduled.
     pub fn has_round_of_polls(&self) -> bool {
         self.polls.next_at().is_some()
     }

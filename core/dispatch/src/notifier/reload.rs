@@ -1,6 +1,6 @@
 //! What a reload does to the notifier's state. The pages that recipients lack are not part of that:
 //! `notification_log/positions.rs` and `relocate.rs` move them. A call that still rings is not
-//! moved at all: `engine/sender.rs` finds its integration when the receipt is polled.
+//! moved at all: `sender.rs` finds its integration when the receipt is polled.
 
 use alloc::{sync::Arc, vec::Vec};
 

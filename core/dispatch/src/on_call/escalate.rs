@@ -23,7 +23,9 @@ use crate::{context::Context, dispatcher, state::Hold};
 
 /// A manual escalation and its effects.
 pub struct Created {
+    /// The escalation, as written to the on-call store.
     pub record: Arc<ManualEscalation>,
+    /// The steps that the escalation has made due, each with its alert.
     pub steps: Vec<EscalatedStep>,
     /// The acknowledgements that it has ended, for all of their alerts or for some.
     pub ended: Vec<Acknowledgement>,

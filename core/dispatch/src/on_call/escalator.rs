@@ -80,7 +80,9 @@ pub(super) enum Occasion {
 
 /// The alerts of a group, ascending, for one receiver.
 pub struct Selection<'c> {
+    /// The receiver to notify.
     pub receiver: &'c Receiver,
+    /// The alerts to send to the receiver, ascending.
     pub alerts: Vec<AlertId>,
 }
 

@@ -81,21 +81,25 @@ pub struct Downtime {
 /// A restored alert that begins a new firing if, at some time after its last post, no member ran.
 #[derive(Clone, Copy, Debug)]
 pub struct NewStart {
+    /// The alert's fingerprint, to detect that its ID has been reused for another alert.
     pub fingerprint: Fingerprint,
+    /// The posted start, which becomes the start of the new firing.
     pub starts_at: Stamp,
+    /// The end of the previous firing, at its last post.
     pub end: End,
 }
 
 /// How punctual a wake-up for expiring alerts was.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WakeUp {
+    /// The wake-up was not late enough to indicate a pause.
     OnTime,
-    /// It was more than [`PAUSE_MIN`] late, so the process was paused.
+    /// It was more than `PAUSE_MIN` late, so the process was paused.
     AfterPause,
 }
 
 /// The Unix seconds of a wake-up. They stand for the ends that have just passed, and for those that
-/// are [`LEAD`] seconds ahead.
+/// are `LEAD` seconds ahead.
 #[derive(Clone, Copy, Debug)]
 pub struct Lapsing {
     first: i64,
@@ -135,6 +139,7 @@ const fn unix_seconds(at: Timestamp) -> i64 {
 }
 
 impl Downtime {
+    /// Creates the tracker for a process that starts `now` and warms up for `warm_up`.
     pub fn new(now: Now, warm_up: Duration) -> Self {
         Self {
             wake_ups: BTreeSet::new(),
@@ -199,6 +204,7 @@ impl Downtime {
         self.expiries.take_expired(now)
     }
 
+    /// Returns when to wake up next, for expiring alerts or to journal the length of this run.
     pub fn deadline(&self, now: Now) -> Option<Deadline> {
         let wake_up = self.wake_ups.first().map(|second| Timestamp::from_parts(*second, 0));
         let at =

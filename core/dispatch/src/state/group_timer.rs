@@ -12,7 +12,9 @@ use campana_storage::persist::{GroupMark, GroupState};
 /// this form too, as timers of groups that do not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GroupTimer {
+    /// The group's identifier, which is stable across restarts.
     pub mark: GroupMark,
+    /// The time of the group's next flush, and its flush count.
     pub state: GroupState,
 }
 

@@ -21,13 +21,17 @@ use super::State;
 pub struct GroupChanges {
     /// The removed groups, ascending.
     pub ended: Vec<GroupId>,
+    /// The groups that continue under another route.
     pub moved: Vec<MovedGroup>,
 }
 
 /// A group that moves to another route, with its old and its new group key.
 pub struct MovedGroup {
+    /// The name of the new route's receiver.
     pub receiver: Arc<str>,
+    /// The group key under the old route.
     pub from: Arc<str>,
+    /// The group key under the new route.
     pub to: Arc<str>,
 }
 

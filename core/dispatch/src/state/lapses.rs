@@ -87,6 +87,7 @@ impl LapseMessage {
         lapses.chunks(MESSAGE_ALERTS_MAX).map(query).collect()
     }
 
+    /// Encodes the message for gossip, in the format that [`decode_all`](Self::decode_all) reads.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_allocvec(self).expect("plain data encodes")
     }

@@ -26,6 +26,7 @@ use super::{
 
 /// The alerts that were loaded from the last run.
 pub struct RestoredAlerts {
+    /// The IDs that the alerts have in this run's store.
     pub ids: Vec<AlertId>,
     /// When that run stopped.
     pub stopped_at: Timestamp,
@@ -239,6 +240,8 @@ impl State {
         states
     }
 
+    /// Takes the restored alerts that were posted with a new start; `None` if there are none, and
+    /// always in a replay.
     #[inline]
     pub fn take_new_starts(&mut self) -> Option<BTreeMap<AlertId, NewStart>> {
         self.downtime.take_new_starts()

@@ -30,6 +30,7 @@ pub struct SinglePosts {
 #[derive(Clone, Copy, Debug)]
 pub struct SinglePost {
     pub(crate) posted_at: Timestamp,
+    /// When the alert is checked next, and its current stage.
     pub check: Check,
     extension: Option<Extension>,
 }
@@ -37,7 +38,9 @@ pub struct SinglePost {
 /// The next check of a single post.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Check {
+    /// When the check is due.
     pub at: Timestamp,
+    /// The stage that the post has reached before this check.
     pub stage: Stage,
 }
 
@@ -71,11 +74,13 @@ impl SinglePost {
 }
 
 impl SinglePosts {
+    /// Returns whether no alert is tracked as a single post.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.by_alert.is_empty()
     }
 
+    /// Returns an alert's state as a single post; `None` if it is not tracked as one.
     pub fn get(&self, id: AlertId) -> Option<SinglePost> {
         self.by_alert.get(&id).copied()
     }
@@ -116,6 +121,7 @@ impl SinglePosts {
 }
 
 impl State {
+    /// Returns the alerts that were posted once and without an end, with their next checks.
     pub const fn single_posts(&self) -> &SinglePosts {
         &self.single_posts
     }

@@ -18,6 +18,7 @@ use crate::delivery::{
 };
 
 impl Deliveries {
+    /// Returns the shared state of the accounts, for restoring and saving their refresh tokens.
     pub const fn accounts_mut(&mut self) -> &mut Accounts {
         &mut self.accounts
     }

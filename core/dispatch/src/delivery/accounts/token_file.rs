@@ -14,7 +14,12 @@ const FORMAT: u64 = 1;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TokenFileError {
     /// The file is not valid JSON, or lacks a field.
-    Damaged { line: usize, column: usize },
+    Damaged {
+        /// The line at which parsing failed, from 1.
+        line: usize,
+        /// The column at which parsing failed, in bytes.
+        column: usize,
+    },
     /// Another version wrote the file, in the format with this number.
     UnknownFormat(u64),
 }

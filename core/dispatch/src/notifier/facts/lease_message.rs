@@ -13,6 +13,7 @@ pub const LEASES: &str = "campana/claims";
 /// The gossip message with which a member claims, renews or withdraws a lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaseMessage {
+    /// The group and integration whose notification is leased.
     pub key: Key,
     pub(crate) peer: String,
     /// How many leases the member had without success.

@@ -34,13 +34,19 @@ pub enum Report {
     Delayed(DeliveryId, Wait),
     /// Nothing is pending under a key any more, although nothing was delivered.
     Settled(Key),
+    /// An attempt that will be retried has failed with a different error than the previous one.
     NewError(Box<Attempted>, campana_client::Cause),
+    /// Pending alerts were abandoned, and will never be delivered as firing.
     Abandoned(Box<Abandoned>),
+    /// A receipt shows that the service could not deliver a message that it had accepted.
     Undelivered(Box<Undelivered>),
+    /// A health check of an integration's polls or receipts has passed or failed.
     Checked(Box<Checked>),
     /// A reply has asked for an acknowledgement.
     Audited(Box<AuditRecord>),
+    /// A reply has created an acknowledgement.
     ReplyAccepted(Box<AcceptedReply>),
+    /// A reply has acknowledged nothing.
     ReplyIgnored(Box<IgnoredReply>),
     /// A step of an escalation was delivered.
     Escalated(Key),
@@ -48,6 +54,7 @@ pub enum Report {
     Redial(Key),
     /// Submit a step again at this time, for a group that has not flushed yet.
     RetryStep(Key, Instant),
+    /// One delivery of a receiver test has ended.
     TestFinished(Box<Finished>),
     /// Gossip a lease.
     GossipLease(Box<LeaseMessage>),
@@ -60,10 +67,13 @@ pub enum Report {
 /// A message that a service accepted and could not deliver.
 #[derive(Debug)]
 pub struct Undelivered {
+    /// The group key under which the message was sent, and the integration that sent it.
     pub key: Key,
     /// The groups that have its alerts now. Those of a summary or after a reload are not in `key`.
     pub group_keys: Vec<Arc<str>>,
+    /// Copies of those of the message's alerts that are still stored.
     pub alerts: Arc<[NotificationAlert]>,
+    /// The error in the receipt.
     pub error: String,
     /// Whether a peer has read the receipt, and has counted the failure.
     pub is_from_peer: bool,
@@ -74,7 +84,10 @@ pub struct Undelivered {
 /// A reply that has created an acknowledgement.
 #[derive(Debug)]
 pub struct AcceptedReply {
+    /// The name of the receiver whose message was replied to.
     pub receiver: Arc<str>,
+    /// The ID of the acknowledgement.
     pub id: Arc<str>,
+    /// The acknowledged alerts.
     pub alerts: Vec<Fingerprint>,
 }

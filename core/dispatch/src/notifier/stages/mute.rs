@@ -1,5 +1,5 @@
 //! The muting stages again, for a notification that has waited or is retried. The dispatcher has
-//! run them at the flush (`engine/pipeline.rs`), but alerts and silences may have changed since.
+//! run them at the flush (`pipeline.rs`), but alerts and silences may have changed since.
 
 use alloc::sync::Arc;
 
