@@ -303,6 +303,7 @@ impl Engine {
         Snapshot(self.view())
     }
 
+    /// Returns an immutable snapshot of the current state, for readers.
     pub fn view(&self) -> Arc<View> {
         let mut metrics = self.observers.metrics_for_readers();
         if let Some(cluster) = self.replication.cluster() {
@@ -417,8 +418,8 @@ impl Engine {
     }
 
     /// Keeps rotated OAuth2 refresh tokens across restarts. Call it before the first input, with
-    /// the content of `persist::TOKENS_FILE`, `None` if there is no such file, or the error of
-    /// reading it.
+    /// the content of `campana_storage::persist::TOKENS_FILE`, `None` if there is no such file, or
+    /// the error of reading it.
     ///
     /// From then on the engine writes that file with [`Output::Save`], and the runtime must make it
     /// readable only by its owner. Without this call the tokens are kept in memory only.

@@ -11,6 +11,7 @@ pub fn abbreviate(input: &str) -> Cow<'_, str> {
     abbreviate_to(input, REGEX_SHOWN_BYTES_MAX)
 }
 
+/// Cuts `input` to at most `bytes_max` bytes, and appends `…` if anything was cut.
 pub fn abbreviate_to(input: &str, bytes_max: usize) -> Cow<'_, str> {
     let shown = &input[..input.floor_char_boundary(bytes_max)];
     if shown.len() < input.len() { format!("{shown}…").into() } else { input.into() }

@@ -308,6 +308,7 @@ impl Config {
             && self.extensions.schedules.target(receiver).is_none()
     }
 
+    /// Returns the notification rate limit of a receiver, if it has one.
     #[inline]
     pub fn limit(&self, receiver: &str) -> Option<Limit> {
         self.limits.get(receiver).copied()

@@ -35,6 +35,7 @@ pub fn load(text: &[u8], origin: &Origin<'_>, rules: &LoadOptions) -> Result<Con
 /// Whether a load looks for warnings, which takes lints and sample renders.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Warnings {
+    /// The load runs the lints and the sample renders.
     Find,
     /// Nobody would read them. The configuration stays incomplete.
     Skip,

@@ -12,6 +12,7 @@ use campana_model::{
 /// The receivers of a configuration, by name. It has names and hashes, and no secret.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Outline {
+    /// The outline of each receiver, by the receiver's name.
     pub receivers: BTreeMap<Arc<str>, ReceiverOutline>,
 }
 
@@ -27,9 +28,13 @@ pub struct ReceiverOutline {
 /// One integration, with the hashes of its [`Destination`](campana_integrations::Destination).
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct IntegrationOutline {
+    /// The name of the integration's kind, such as `webhook`.
     pub kind: Cow<'static, str>,
+    /// The zero-based index among the receiver's integrations of the same kind.
     pub index: u32,
+    /// The hash that distinguishes integrations with the same `places`.
     pub fingerprint: u64,
+    /// A hash of each recipient, or else one of the whole destination. Ascending.
     pub places: Arc<[u64]>,
 }
 

@@ -27,15 +27,18 @@ impl ReplySettings {
 }
 
 impl Config {
+    /// Returns whether a receiver has `acknowledge_by_reply`.
     #[inline]
     pub fn takes_replies(&self, receiver: &str) -> bool {
         self.replies.replies.contains(receiver)
     }
 
+    /// Returns whether a receiver has `notify_acknowledged`.
     pub fn wants_notices(&self, receiver: &str) -> bool {
         self.replies.notices.contains(receiver)
     }
 
+    /// Returns whether any receiver has `notify_acknowledged`.
     pub fn has_notices(&self) -> bool {
         !self.replies.notices.is_empty()
     }

@@ -57,6 +57,7 @@ pub fn shareable(original: &str) -> Result<String, ShareError> {
 
 /// The syntax of a setting that selects or labels alerts.
 pub enum Selector<'a> {
+    /// Label matchers, such as `team="db"`.
     Matchers,
     /// The value of a label.
     Value,

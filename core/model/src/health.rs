@@ -64,7 +64,9 @@ const HOUR: i64 = 3600;
 /// A check of an integration besides its attempts. While one fails, so does the integration.
 #[derive(Clone, Copy, Debug)]
 pub enum Check {
+    /// Whether the delivery receipts report that messages arrive.
     Receipts,
+    /// Whether the requests that poll the service succeed.
     Polls,
 }
 
@@ -79,7 +81,9 @@ const FAILED_TEST_SHOWN: Duration = Duration::from_secs(86_400);
 /// [`State`], on which fallbacks depend.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailedTest {
+    /// When the test failed.
     pub at: Timestamp,
+    /// The error message of the test.
     pub error: String,
 }
 

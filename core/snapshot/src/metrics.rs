@@ -304,8 +304,9 @@ impl Metrics {
         self.alerts = Some(alerts);
     }
 
-    /// Records an applied configuration: its hash (see [`campana_base::hash::config_hash`]), the time, and
-    /// its numbers of receivers that routes use, of their integrations, and of inhibition rules.
+    /// Records an applied configuration: its hash (see [`campana_base::hash::config_hash`]), the
+    /// time, and its numbers of receivers that routes use, of their integrations, and of inhibition
+    /// rules.
     pub fn record_reload(
         &mut self,
         hash: u64,
@@ -352,6 +353,7 @@ impl Metrics {
         (self.reload_ok, self.reload_hold) = (false, Some(reason.into()));
     }
 
+    /// Returns why an automatic reload is held back, if one is.
     pub fn reload_hold(&self) -> Option<&str> {
         self.reload_hold.as_deref()
     }

@@ -41,6 +41,7 @@ const ROWS_BYTES_MAX: usize = 8 << 20;
 /// and routes that matched no alert.
 #[derive(Clone, Debug)]
 pub struct Report {
+    /// The start and the end of the reported period.
     pub period: (Timestamp, Timestamp),
     clock: Clock,
     gaps: Vec<Gap>,
@@ -54,8 +55,10 @@ pub struct Report {
     pub receivers: Vec<Row>,
     /// The rows of each receiver and alert name, in the same order.
     pub rows: Vec<Row>,
+    /// The pages and acknowledgements of each person, by name.
     pub people: BTreeMap<Arc<str>, people::PersonRow>,
     hours: hours::Hours,
+    /// The silences that were active in the period and matched no alert, ordered by start.
     pub unused_silences: Vec<Silence>,
     /// The key and receiver of each route; `None` if the configuration is unknown.
     pub unused_routes: Option<Vec<(String, String)>>,
@@ -66,6 +69,7 @@ pub struct Report {
 pub struct Row {
     /// Empty for alerts without a recorded delivery.
     pub receiver: String,
+    /// The alert name; `None` in the totals of a receiver.
     pub alertname: Option<String>,
     /// Delivered notifications. One with several alert names counts for each of them.
     pub notifications: usize,

@@ -66,6 +66,7 @@ impl View {
         self.records.responders().of(entry.nflog_hash).map(|(receiver, _)| receiver)
     }
 
+    /// Returns the state that determines when escalation steps are due, as of `now`.
     pub fn schedule(&self, now: Timestamp) -> Schedule<'_> {
         self.config.step_schedule(&self.records, now)
     }

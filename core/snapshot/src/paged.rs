@@ -15,8 +15,11 @@ use crate::View;
 /// The notifications that were sent, or are being sent.
 #[derive(Clone, Copy)]
 pub struct Pages<'a> {
+    /// The active configuration.
     pub config: &'a Config,
+    /// The notification log, which has the notifications that were sent.
     pub log: &'a Log,
+    /// The notifications that each integration has yet to receive.
     pub pending: &'a Sorted<Key, Pending>,
 }
 
@@ -58,6 +61,7 @@ impl Pages<'_> {
 }
 
 impl View {
+    /// Returns the notifications that were sent, or are being sent.
     pub fn pages(&self) -> Pages<'_> {
         Pages { config: &self.config, log: &self.nflog, pending: &self.pending }
     }

@@ -21,18 +21,41 @@ pub enum ScopeError {
     /// With the message of [`Actor::lacks`].
     #[error("{0}")]
     NoPermission(String),
+    /// The matchers select alerts outside each of the actor's scopes.
     #[error(
         "{subject} is outside the scope of {actor}: it needs the matcher {}",
         missing.join(", or ")
     )]
-    Outside { subject: &'static str, actor: String, missing: Vec<String> },
+    Outside {
+        /// The thing to be created or changed, as the message names it.
+        subject: &'static str,
+        /// The description of the actor.
+        actor: String,
+        /// For each scope, the matchers that are missing.
+        missing: Vec<String>,
+    },
+    /// The matchers select an alert that has paged the actor, but also one that is off limits.
     #[error(
         "{subject} also selects {alert}, which is outside your scope and has not paged you; add a \
          matcher that excludes it"
     )]
-    NotPaged { subject: &'static str, alert: String },
+    NotPaged {
+        /// The thing to be created or changed, as the message names it.
+        subject: &'static str,
+        /// The alert that is outside the actor's scopes and has not paged the actor.
+        alert: String,
+    },
+    /// The actor may only override other schedules.
     #[error("{actor} may not override the schedule {schedule}, only {allowed}")]
-    OtherSchedule { actor: String, schedule: String, allowed: String },
+    OtherSchedule {
+        /// The description of the actor.
+        actor: String,
+        /// The quoted name of the requested schedule.
+        schedule: String,
+        /// The quoted names of the allowed schedules, separated by commas.
+        allowed: String,
+    },
+    /// The request sets this annotation, which is reserved for admins.
     #[error("only an admin may set the annotation {0}; remove it")]
     ReservedAnnotation(&'static str),
 }
@@ -122,10 +145,12 @@ impl Actor {
         self.user.as_ref().map(|(name, _)| name)
     }
 
+    /// Returns where the user's identity comes from; `None` if there is no user.
     pub fn source(&self) -> Option<Source> {
         self.user.as_ref().map(|(_, source)| *source)
     }
 
+    /// Returns the user's groups that have a grant.
     pub fn groups(&self) -> &[Arc<str>] {
         &self.groups
     }
@@ -135,6 +160,7 @@ impl Actor {
         &self.unmatched_groups
     }
 
+    /// Returns why the request's identity is unusable, if it is.
     pub const fn invalid_identity(&self) -> Option<InvalidIdentity> {
         self.invalid
     }

@@ -31,13 +31,18 @@ impl Peer {
 /// Where an identity comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
+    /// The user header of a trusted proxy.
     Proxy,
+    /// An access token.
     Token,
+    /// A user name and password.
     Password,
+    /// A TLS client certificate.
     Certificate,
 }
 
 impl Source {
+    /// Returns the name of the source in lowercase.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Proxy => "proxy",
@@ -51,13 +56,16 @@ impl Source {
 /// Why the identity of a request is unusable. Such a request is refused whatever it asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum InvalidIdentity {
+    /// The request has the user header or the groups header more than once.
     #[error("the user or groups header is repeated; the proxy must replace it, not add to it")]
     Repeated,
+    /// The user header does not hold exactly one name in UTF-8.
     #[error(
         "the user header must hold one name in UTF-8 without `?`; only an LDAP distinguished \
          name may have commas"
     )]
     Header,
+    /// The user name is empty, is too long or has control characters.
     #[error("the user name must have 1 to {ACCESS_NAME_BYTES_MAX} bytes and no control characters")]
     Name,
 }

@@ -54,6 +54,7 @@ impl Permission {
         matches!(self, Self::Post | Self::Beat)
     }
 
+    /// Returns the name of the permission in the configuration, such as `read`.
     pub const fn as_str(self) -> &'static str {
         self.texts().0
     }

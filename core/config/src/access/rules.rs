@@ -32,6 +32,7 @@ pub struct Rules {
     pub(crate) any_user: Vec<Arc<Grant>>,
 }
 
+/// The grants of each user or group, by name.
 pub type Grants = BTreeMap<Arc<str>, Vec<Arc<Grant>>>;
 
 /// A reverse proxy that authenticates users and names them in headers.
@@ -46,6 +47,7 @@ pub struct Proxy {
     pub(crate) groups_separator: u8,
 }
 
+/// One entry of `grants`: permissions, and the scope and schedules that limit them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grant {
     pub(crate) may: Permissions,

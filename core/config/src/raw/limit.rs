@@ -26,7 +26,9 @@ const TRACK_GROUPS: [&str; 6] = [
 /// The maximum number of firing notifications per integration in a sliding window.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Limit {
+    /// The maximum number of notifications in one window.
     pub notifications: u64,
+    /// The length of the window.
     pub per: Duration,
 }
 

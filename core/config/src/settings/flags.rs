@@ -95,13 +95,17 @@ macro_rules! table {
         pub struct Settings {
             $($( #[doc(hidden)]
             pub $field: $type, )?)*
+            /// The clustering options.
             pub cluster: Cluster,
             /// The file name under which the binary was invoked.
             pub program: String,
+            /// The environment variables that affect requests.
             pub environment: Environment,
             /// The values for `${env:NAME}`; `None` if references become placeholders.
             pub variables: Option<Environment>,
+            /// The time zone of the host.
             pub local_zone: LocalZone,
+            /// The optional abilities that the runtime has declared.
             pub capabilities: Vec<Capability>,
             /// Whether the feature `muted-alerts-in-nflog` was requested.
             pub wants_muted_in_nflog: bool,

@@ -48,8 +48,11 @@ pub enum Transition {
 pub struct Update {
     /// The stored alert.
     pub id: AlertId,
+    /// The effect of the post on the alert's firing.
     pub transition: Transition,
+    /// How much the post changed the alert.
     pub change: Change,
+    /// The stored alert before the post.
     pub before: LastPost,
     /// The end that the alert has now.
     pub ends_at: Timestamp,
@@ -66,11 +69,15 @@ pub struct Update {
 /// A stored alert before a post. It has default values for a new one.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LastPost {
+    /// When the alert was last posted.
     pub at: Timestamp,
+    /// The start that the alert had.
     pub starts_at: Timestamp,
+    /// The end that the alert had.
     pub ends_at: Timestamp,
     /// Whether the process has been stopped or paused since.
     pub is_restored: bool,
+    /// Why the engine followed the alert's posts.
     pub watch: Watch,
 }
 
@@ -81,7 +88,9 @@ pub struct End {
     pub at: Timestamp,
     /// The time of the newest evidence for or against it.
     pub seen_at: Timestamp,
+    /// How certain the end is.
     pub status: Status,
+    /// Why the firing ended.
     pub cause: Cause,
 }
 
@@ -181,6 +190,7 @@ impl LastPost {
 }
 
 impl End {
+    /// Returns an end with the status [`Status::Unsent`].
     pub const fn new(at: Timestamp, seen_at: Timestamp, cause: Cause) -> Self {
         Self { at, seen_at, status: Status::Unsent, cause }
     }

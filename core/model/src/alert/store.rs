@@ -40,6 +40,7 @@ pub struct Entry {
     pub is_unheard: bool,
     /// The state of an alert that has not been posted since a restart or a process pause.
     pub restored: Restored,
+    /// Why the engine follows the alert's posts, if it does.
     pub watch: Watch,
     pub(crate) silence_memo: SilenceMemo,
     next_same: Option<AlertId>,
@@ -48,6 +49,7 @@ pub struct Entry {
 /// Why the engine follows the posts of an alert, beyond storing their times.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Watch {
+    /// The alert's posts are not followed.
     #[default]
     None,
     /// It was posted once and without an end, and keeps firing so that it can escalate.
@@ -69,6 +71,7 @@ pub struct Restored {
     /// If its end was extended: the time from which it fires only because of that, in Unix seconds.
     pub stale_at: Option<NonZeroU32>,
 
+    /// The alert's state when the process stopped running.
     #[serde(skip)]
     pub at_stop: AtStop,
 }
@@ -79,15 +82,18 @@ pub enum AtStop {
     /// It was unmuted, and the receiver of one of its routes had not got it.
     #[default]
     Undelivered,
+    /// It was unmuted, and the receivers of its routes had got it.
     Delivered,
     /// A silence, a maintenance window or time intervals muted it.
     Muted,
+    /// Another alert inhibited it.
     Inhibited,
     /// It was unmuted, and has been muted since.
     MutedLater,
 }
 
 impl AtStop {
+    /// Returns whether the alert was muted or inhibited when the process stopped.
     pub const fn was_muted(self) -> bool {
         matches!(self, Self::Muted | Self::Inhibited)
     }
@@ -545,7 +551,9 @@ fn change_of(old: &Alert, new: AlertTimes, now: Timestamp) -> Change {
 /// The start and end of a posted alert, with defaults for those that the client omitted.
 #[derive(Clone, Copy, Debug)]
 pub struct AlertTimes {
+    /// When the alert started firing.
     pub starts_at: Stamp,
+    /// When the alert resolves unless it is posted again.
     pub ends_at: Stamp,
     /// Whether the client gave no end, so that `ends_at` comes from `resolve_timeout`.
     pub end_is_timeout: bool,

@@ -234,6 +234,7 @@ impl Groups {
         (PAUSE_PER_ALERT * size.unwrap_or(0) as u32).min(PAUSE_MAX)
     }
 
+    /// Returns whether a group exists and has started at least one flush.
     pub fn has_flushed(&self, id: GroupId) -> bool {
         self.get(id).is_some_and(|group| group.flushes > 0)
     }

@@ -242,10 +242,12 @@ pub fn print(numbers: impl Iterator<Item = u64>) -> String {
     text
 }
 
+/// Encodes a time as nanoseconds since 1970; an earlier time becomes 0.
 pub fn number(at: Timestamp) -> u64 {
     at.as_nanos().max(0).unsigned_abs()
 }
 
+/// Decodes a time from nanoseconds since 1970.
 pub const fn time(number: u64) -> Timestamp {
     Timestamp::from_nanos(number.cast_signed())
 }

@@ -30,17 +30,22 @@ pub(super) const ANCESTORS_MAX: usize = 4;
 /// unconfirmed, not a new one.
 pub const SAME_WITHIN: Duration = Duration::from_micros(1);
 
-/// The maximum age and number of resolutions that are carried over from earlier notifications. A
-/// peer that misses them may send a duplicate.
+/// The maximum age of resolutions that are carried over from earlier notifications. A peer that
+/// misses them may send a duplicate.
 pub const RESOLUTIONS_AGE_MAX: Duration = Duration::from_secs(30 * 60);
+/// The maximum number of resolutions that are carried over from earlier notifications.
 pub const RESOLUTIONS_MAX: usize = 64;
 
 /// A decoded [`Entry`](super::Entry).
 #[derive(Clone, Debug)]
 pub struct Notified {
+    /// When the entry was written.
     pub timestamp: Timestamp,
+    /// When the entry may be garbage collected.
     pub expires_at: Timestamp,
+    /// The hashes of the alerts that were notified as firing.
     pub firing: Arc<[u64]>,
+    /// The hashes of the alerts that were notified as resolved.
     pub resolved: Arc<[u64]>,
     /// The integration's data, and that of later versions.
     pub data: BTreeMap<String, Value>,
@@ -69,7 +74,7 @@ pub struct Notes {
     pub reach: Option<Reach>,
 }
 
-/// Where the firing alerts of an entry went, by the hashes of `notify::Destination`.
+/// Where the firing alerts of an entry went, by the hashes of an integration's `Destination`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reach {
     /// The fingerprint of the integration that the entry belongs to.
@@ -88,6 +93,7 @@ impl Reach {
         Self { writer: Self::FORMER, places: [Self::FORMER].into() }
     }
 
+    /// Returns whether the alerts went to any of these destination hashes.
     pub fn has_any(&self, places: &[u64]) -> bool {
         places.iter().any(|place| has(&self.places, *place))
     }
@@ -96,6 +102,7 @@ impl Reach {
 /// The resolution of an alert that the receiver may have considered firing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Resolution {
+    /// The alert's hash in the notification log.
     pub hash: u64,
     /// The time of the newest fact behind it.
     pub at: Timestamp,
@@ -106,6 +113,7 @@ pub struct Resolution {
 /// The pending state of one mailbox or phone number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Deferred {
+    /// The email address or phone number.
     pub recipient: String,
     /// The alerts that it still has to get as firing, even if they have resolved.
     pub pending: Vec<u64>,
@@ -121,6 +129,7 @@ impl Deferred {
         !self.pending.is_empty() || !self.outdated.is_empty()
     }
 
+    /// Returns whether the alert with a hash is pending or outdated for the recipient.
     pub fn lacks(&self, hash: u64) -> bool {
         has(&self.pending, hash) || has(&self.outdated, hash)
     }
@@ -168,18 +177,22 @@ impl Notified {
         self.notes.is_some()
     }
 
+    /// Returns the entry's notes, which are empty if it has none.
     pub fn notes(&self) -> &Notes {
         self.notes.as_deref().unwrap_or(&NO_NOTES)
     }
 
+    /// Returns the notes for writing. They are created if missing, and copied if shared.
     pub fn notes_mut(&mut self) -> &mut Notes {
         Arc::make_mut(self.notes.get_or_insert_default())
     }
 
+    /// Replaces the notes. Empty notes take no allocation.
     pub fn set_notes(&mut self, notes: Notes) {
         self.notes = (notes != NO_NOTES).then(|| Arc::new(notes));
     }
 
+    /// Returns where the firing alerts went, if the entry records that.
     pub fn reach(&self) -> Option<&Reach> {
         self.notes.as_ref()?.reach.as_ref()
     }
@@ -195,6 +208,7 @@ impl Notified {
         self.fires(hash) || self.is_unconfirmed(hash) && is_carried()
     }
 
+    /// Returns whether it is unknown if the receiver considers the alert with a hash firing.
     pub fn is_unconfirmed(&self, hash: u64) -> bool {
         has(&self.notes().unconfirmed, hash)
     }
@@ -246,6 +260,7 @@ impl Notified {
         self.kept(hash).or(self.fires(hash).then_some(self.timestamp))
     }
 
+    /// Returns the recorded resolution of the alert with a hash.
     pub fn resolution(&self, hash: u64) -> Option<Resolution> {
         let all = &self.notes().resolutions;
         Some(all[all.binary_search_by_key(&hash, |it| it.hash).ok()?])

@@ -201,6 +201,7 @@ impl AcknowledgementDraft {
         })
     }
 
+    /// Checks that the draft has matchers and an author, and that none of its strings is too long.
     pub fn check_texts(&self) -> Result<(), AcknowledgementError> {
         if self.matcher_sets.is_empty() || self.matcher_sets.iter().any(Matchers::is_empty) {
             return Err(AcknowledgementError::NoMatchers);

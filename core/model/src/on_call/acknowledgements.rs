@@ -123,6 +123,7 @@ impl Acknowledgements {
         })
     }
 
+    /// Returns the acknowledgements that list the alert with a hash, even if they have ended.
     pub fn naming(&self, hash: u64) -> impl Iterator<Item = &Arc<Acknowledgement>> {
         self.by_alert.get(&hash).into_iter().flatten().filter_map(|id| self.by_id.get(id))
     }
@@ -152,6 +153,7 @@ impl Acknowledgements {
         self.end(acknowledgement, hash).filter(|end| end.holds())
     }
 
+    /// Returns the recorded end of the acknowledged firing of the alert with a hash.
     pub fn end(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<End> {
         self.end_by_id(&acknowledgement.id, hash)
     }

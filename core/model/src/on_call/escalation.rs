@@ -45,6 +45,7 @@ pub struct Count {
     pub end: Option<End>,
     /// The start of the count which that end stopped, in case the end is revoked.
     pub ended_since: Option<Timestamp>,
+    /// The earlier start that the alert has taken from its group, if any.
     pub group: Option<GroupStart>,
     /// When a time interval last passed the count on from one route to another.
     pub passed_at: Option<Timestamp>,
@@ -53,6 +54,7 @@ pub struct Count {
 /// The earlier start that an alert has taken from its group, for escalations with `per: group`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupStart {
+    /// The start of the group's count.
     pub since: Timestamp,
     /// The alert's own start at that time. A mute, an acknowledgement or a new firing gives it a
     /// later one, which makes this obsolete.
@@ -65,6 +67,7 @@ pub struct GroupStart {
 /// different starts pass them back and forth.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct MovedStart {
+    /// The time to which the manual escalation has moved the start.
     pub to: Timestamp,
     /// The hash of the alert that was escalated.
     pub alert: u64,
@@ -226,6 +229,7 @@ pub struct DueStep {
 }
 
 impl DueStep {
+    /// Returns a step that is due at `since + after`, and is neither a repeat nor for a responder.
     pub fn new(receiver: &Arc<str>, since: Timestamp, after: Duration) -> Self {
         Self {
             receiver: receiver.clone(),
@@ -268,10 +272,15 @@ impl Recipient<'_> {
 /// The state that determines when steps are due.
 #[derive(Clone, Copy, Debug)]
 pub struct Schedule<'a> {
+    /// The configured steps of each receiver.
     pub escalations: &'a StepTable,
+    /// The configured people and on-call schedules.
     pub schedules: &'a Schedules,
+    /// The configured time intervals.
     pub intervals: &'a Intervals,
+    /// The on-call records, such as counts, acknowledgements and overrides.
     pub records: &'a OnCallStore,
+    /// The time at which the steps are evaluated.
     pub now: Timestamp,
     /// The receivers of the responders of the alerts in question. Like those that a step names,
     /// they may select people.
@@ -408,6 +417,7 @@ impl<'a> Schedule<'a> {
         own.filter(|(at, _)| *at <= self.now).max_by_key(|(at, step)| (*at, step.due_at))
     }
 
+    /// Returns the inputs that determine who is on call.
     pub const fn roster(&self) -> Roster<'a> {
         Roster {
             schedules: self.schedules,

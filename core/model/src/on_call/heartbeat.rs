@@ -51,6 +51,7 @@ pub struct Heartbeat {
     pub alert_labels: Labels,
     /// The configured annotations of its alerts.
     pub annotations: Labels,
+    /// The strings that mark a report as a success or a failure.
     pub texts: ResultTexts,
 }
 
@@ -82,6 +83,7 @@ impl Heartbeat {
         self.period.tolerance().min(HEARTBEAT_GRACE_MAX)
     }
 
+    /// Returns the ID of the heartbeat's record: its name, and the hash of any expected labels.
     pub fn id(&self) -> Id {
         let hash = (!self.expect.is_empty()).then(|| self.expect.nflog_hash());
         Id::Heartbeat(self.name.clone(), hash)

@@ -22,6 +22,7 @@ pub const REPORT_BODY_MAX: usize = 16 << 20;
 /// A request to a heartbeat. Only the heartbeat's settings can say what it reports.
 #[derive(Clone, Debug)]
 pub struct JobReport {
+    /// The name of the heartbeat.
     pub name: Arc<str>,
     /// The last segment of the path, if it follows the name.
     pub path: Option<Statement>,
@@ -37,6 +38,7 @@ pub struct JobReport {
 pub struct Body {
     /// `None` if a part is missing.
     pub whole: Option<Arc<[u8]>>,
+    /// The strongest statements among the body's fields.
     pub statements: Statements,
     /// Whether it is a JSON object or list with content.
     pub is_json: bool,
@@ -47,8 +49,11 @@ pub struct Body {
 /// What a request means for a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
+    /// The request counts as a beat.
     Beat,
+    /// The request reports that the job has failed.
     Failure(Failure),
+    /// The request is neither a beat nor a failure, such as the start of a job.
     Nothing,
 }
 

@@ -140,6 +140,7 @@ impl MaintenanceWindow {
 }
 
 impl MaintenanceWindows {
+    /// Indexes the windows by their matchers.
     pub fn new(windows: Vec<MaintenanceWindow>) -> Self {
         let index =
             windows.iter().map(|window| &window.matchers).enumerate().collect::<Lists>().into();

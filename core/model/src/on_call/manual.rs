@@ -181,6 +181,7 @@ impl ManualEscalations {
         }
     }
 
+    /// Returns whether a manual escalation with this ID is stored.
     pub fn contains(&self, id: &str) -> bool {
         self.by_id.get(id).is_some()
     }
@@ -190,6 +191,7 @@ impl ManualEscalations {
         self.by_id.is_empty()
     }
 
+    /// Returns the number of stored manual escalations.
     pub fn len(&self) -> usize {
         self.by_id.len()
     }

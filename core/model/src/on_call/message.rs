@@ -14,6 +14,7 @@ use crate::nflog::Key;
 /// The messages of one attempt. It is stored as JSON. Members only ever advance its states.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Message {
+    /// The group and integration of the notification, as in the notification log.
     pub key: Key,
     /// The hash of the integration's settings that the references depend on.
     pub origin: u64,
@@ -27,24 +28,33 @@ pub struct Message {
     pub alerts: Vec<(u64, u64)>,
     /// Whether other recipients got the notification earlier.
     pub is_follow_up: bool,
+    /// The message to each recipient.
     pub copies: Vec<MessageCopy>,
+    /// Whether a reply to the message counts.
     pub replies: Replies,
 }
 
 /// The message to one recipient.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct MessageCopy {
+    /// The service's ID of the message.
     pub id: String,
+    /// The phone number, channel or room; empty if it is a secret.
     pub to: String,
+    /// Whether the message has arrived at this recipient.
     pub receipt: Receipt,
 }
 
 /// Whether a message has arrived. The greater state wins a merge.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Receipt {
+    /// The service has not reported a result yet.
     Awaited,
+    /// The service has no receipts, or the receipt is overdue.
     Unknown,
+    /// The service has confirmed the delivery.
     Delivered,
+    /// The message did not arrive, with this error.
     Failed(String),
 }
 
@@ -53,24 +63,36 @@ pub enum Receipt {
 pub enum Replies {
     /// The message is an edit of an earlier one, which may have a reaction already.
     Unchecked,
+    /// A reply acknowledges the message's alerts.
     Awaited,
     /// No reply counts, but the service repeats the message until it is canceled.
     Ignored,
+    /// No reply counts, and there is no repetition left to cancel.
     Closed,
 }
 
 /// Why a reply has acknowledged nothing. History stores it, so variants are only ever appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum IgnoreReason {
+    /// The reply has no reply code.
     NoCode,
+    /// No message to the sender's number has the reply's code.
     UnknownCode,
+    /// The reply only quotes the message.
     Quotation,
+    /// The liked text has several reply codes.
     Ambiguous,
+    /// The message's alerts are already acknowledged.
     Acknowledged,
+    /// The firing that the message showed has ended.
     Resolved,
+    /// The message can no longer be answered.
     Closed,
+    /// The check mark may be older than the message's last edit.
     BeforeEdit,
+    /// This server lacks the message's alerts.
     UnknownAlerts,
+    /// A limit of acknowledgements is reached.
     Failed,
 }
 
@@ -106,6 +128,7 @@ impl MessageId {
         Self((code as u64) << Self::HASH_BITS | hash >> (64 - Self::HASH_BITS))
     }
 
+    /// Returns the reply code, or 0 for a message without one.
     pub const fn code(self) -> u32 {
         (self.0 >> Self::HASH_BITS) as u32
     }
@@ -135,6 +158,7 @@ impl Message {
         Some(Fingerprint(fingerprint))
     }
 
+    /// Returns whether the receipt of any copy is still awaited.
     pub fn awaits_receipt(&self) -> bool {
         self.copies.iter().any(|copy| copy.receipt == Receipt::Awaited)
     }
@@ -144,6 +168,7 @@ impl Message {
         self.copies.iter().filter(|copy| matches!(copy.receipt, Receipt::Failed(_)))
     }
 
+    /// Returns whether every copy has failed, and no other recipient got the notification earlier.
     pub fn has_reached_nobody(&self) -> bool {
         !self.is_follow_up && self.failed().count() == self.copies.len()
     }
@@ -170,15 +195,18 @@ impl Messages {
         }
     }
 
+    /// Returns whether no message is followed.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
 
+    /// Returns the message with an ID, if it is followed.
     pub fn get(&self, id: MessageId) -> Option<&Arc<Message>> {
         self.by_id.get(&id)
     }
 
+    /// Returns the followed messages in the order of their IDs.
     pub fn iter(&self) -> impl Iterator<Item = (MessageId, &Arc<Message>)> {
         self.by_id.iter().map(|(id, message)| (*id, message))
     }

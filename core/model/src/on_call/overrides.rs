@@ -135,6 +135,7 @@ impl OverrideDraft {
         Self { schedule, person, created_by, ..Self::default() }
     }
 
+    /// Validates the draft and returns its override, which starts no earlier than `now`.
     pub fn accept(
         &self,
         now: Timestamp,
@@ -203,6 +204,7 @@ impl Overrides {
         Fingerprint(within.map(part).fold(0, |digest, part| digest ^ part))
     }
 
+    /// Adds an override, or replaces the one with the same schedule and ID.
     pub fn insert(&mut self, new: Arc<Override>) {
         let all = Arc::make_mut(self.0.get_or_insert_default());
         all.entry(new.schedule.clone()).or_default().insert(new.id.clone(), new);

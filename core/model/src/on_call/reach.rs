@@ -34,12 +34,14 @@ impl Reach {
         self.fallbacks.is_empty()
     }
 
+    /// Returns the shared name of a receiver, if it can be notified as a fallback or a channel.
     pub fn get(&self, name: &str) -> Option<&Arc<str>> {
         self.fallbacks
             .get(name)
             .or_else(|| self.channels.values().find_map(|receivers| receivers.get(name)))
     }
 
+    /// Returns whether a receiver can be notified as a fallback or a channel.
     pub fn contains(&self, name: &str) -> bool {
         self.get(name).is_some()
     }

@@ -67,6 +67,7 @@ const STATUSES: [(Status, &str); 3] =
 /// The subject of a record. Alerts are given by their hashes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Id {
+    /// An acknowledgement, by its ID.
     Acknowledgement(Arc<str>),
     /// The firing of one alert of an acknowledgement. It has its own record, so that no concurrent
     /// write can undo its end or the acknowledgement's expiry.
@@ -79,35 +80,47 @@ pub enum Id {
     Heartbeat(Arc<str>, Option<u64>),
     /// A heartbeat, with the hash of the labels of a sender that it does not list.
     Sender(Arc<str>, u64),
+    /// A message that a service has accepted.
     Message(MessageId),
     /// Something that only one member should do, such as the notice of an acknowledgement, with the
     /// hash of its destination.
     Notice(u64, Arc<str>),
+    /// An override of an on-call schedule, by its ID.
     Override(Arc<str>),
+    /// A manual escalation, by its ID.
     ManualEscalation(Arc<str>),
     /// A receiver that was paged by hand for an alert.
     Responder(u64, Arc<str>),
+    /// A silence whose end was moved to an earlier time, by its ID.
     ShortenedSilence(Arc<str>),
 }
 
 /// The content of a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
+    /// The current version of an acknowledgement.
     Acknowledgement(Arc<Acknowledgement>),
+    /// The end of the firing of one acknowledged alert.
     AcknowledgedFiring(End),
+    /// Since when an alert has waited for somebody to react.
     Count(Count),
     /// Who is on call, or an empty name in a gap, and since when.
     Handoff(Arc<str>, Timestamp),
+    /// The time from which a heartbeat's timeout counts.
     Heartbeat(Sign),
+    /// An escalation that a user has requested.
     ManualEscalation(Arc<ManualEscalation>),
     /// `None` once the message is no longer followed.
     Message(Option<Arc<Message>>),
     /// It was done.
     Notice,
+    /// The current version of an override.
     Override(Arc<Override>),
+    /// The last request to page a receiver for an alert.
     Responder(Responder),
     /// `None` after a success.
     Sender(Option<Arc<SenderFailure>>),
+    /// The version of a silence that has shortened it.
     ShortenedSilence(Shortening),
     /// The record is damaged or in another format, and is only passed on.
     Unknown,
@@ -118,7 +131,9 @@ pub enum Content {
 pub struct Record {
     /// The later one wins on members that only pass records on.
     pub timestamp: Timestamp,
+    /// When the record may be garbage collected.
     pub expires_at: Timestamp,
+    /// The decoded fields that this version knows.
     pub content: Content,
     /// The fields that this version does not know.
     others: Fields,
@@ -150,6 +165,7 @@ impl Id {
         })
     }
 
+    /// Returns the notification log key under which the record is stored and gossiped.
     pub fn encode(&self) -> Key {
         let (kind, name, hash) = match self {
             Self::Acknowledgement(id) => (ACKNOWLEDGEMENT, id, None),
@@ -177,6 +193,7 @@ impl Record {
         Self { timestamp, expires_at, content, others: Fields::default() }
     }
 
+    /// Decodes a notification log entry. Unreadable content becomes [`Content::Unknown`].
     pub fn decode(id: &Id, entry: &Entry) -> Self {
         let all = || Fields(entry.receiver_data.clone());
         let mut rest = all();
@@ -189,6 +206,7 @@ impl Record {
         Self { timestamp: entry.timestamp, expires_at: entry.expires_at, content, others }
     }
 
+    /// Returns the record as a notification log entry, including its unknown fields.
     pub fn encode(&self) -> Entry {
         let mut fields = self.others.clone();
         fields.put_content(&self.content);

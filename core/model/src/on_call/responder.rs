@@ -21,6 +21,7 @@ pub const RESPONDERS_MAX: usize = 100_000;
 /// The last request to page one receiver for one alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Responder {
+    /// When the page was requested.
     pub added_at: Timestamp,
     /// The end of the firing that was in progress then.
     pub(crate) end: Option<End>,
@@ -61,11 +62,13 @@ impl Responders {
         self.0.remove(&(hash, receiver.clone()));
     }
 
+    /// Returns whether no alert has a responder.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
+    /// Returns the number of pairs of an alert and a responder.
     pub fn len(&self) -> usize {
         self.0.len()
     }

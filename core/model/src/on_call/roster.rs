@@ -17,8 +17,11 @@ const DUTY_LOOKBACK: Duration = Duration::from_secs(7 * 86_400);
 /// The inputs that determine who is on call.
 #[derive(Clone, Copy, Debug)]
 pub struct Roster<'a> {
+    /// The configured people and on-call schedules.
     pub schedules: &'a Schedules,
+    /// The time intervals that limit when rotations are active.
     pub intervals: &'a Intervals,
+    /// The overrides, which take precedence over the rotations.
     pub overrides: &'a Overrides,
 }
 

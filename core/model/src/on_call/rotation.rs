@@ -12,11 +12,13 @@ const DAY: i64 = 86_400;
 /// People who take turns. Local times are seconds since 1970 on the clock of `location`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rotation {
+    /// The time zone of the handoffs.
     pub location: Location,
     /// The local time of the first handoff.
     pub from: i64,
     /// The local seconds between two handoffs; positive.
     pub every: i64,
+    /// When the rotation ends, exclusive; `None` if it never does.
     pub until: Option<Timestamp>,
     /// The names of the time intervals in which it is active; without any, always.
     pub during: Vec<Arc<str>>,
@@ -34,6 +36,7 @@ impl Rotation {
         applies.then(|| self.turn(at)).filter(|turn| *turn >= 0)
     }
 
+    /// Returns the person who has the turn with a number. The list of people wraps around.
     pub fn person(&self, turn: i64) -> &Arc<str> {
         &self.people[turn.rem_euclid(self.people.len() as i64) as usize]
     }

@@ -36,9 +36,11 @@ pub struct OnCallSchedule {
     pub fallback: Arc<str>,
     /// The channel on which a person gets a message when their shift begins.
     pub handoff_via: Option<Arc<str>>,
+    /// The rotations in the configured order. Of those that are active, the last one wins.
     pub rotations: Vec<Rotation>,
     /// The channels that a person needs to be on call.
     pub channels: BTreeSet<Arc<str>>,
+    /// The absences of the schedule's members.
     pub absences: Absences,
 }
 
@@ -56,11 +58,15 @@ pub struct OnCallTarget {
 /// The people, schedules and `on_call` receivers of a configuration.
 #[derive(Clone, Debug, Default)]
 pub struct Schedules {
+    /// The people, by name.
     pub people: BTreeMap<Arc<str>, Person>,
+    /// The on-call schedules, by name.
     pub schedules: BTreeMap<Arc<str>, OnCallSchedule>,
+    /// The `on_call` key of each receiver that has one, by the receiver's name.
     pub targets: BTreeMap<Arc<str>, OnCallTarget>,
     /// The person of each receiver that is a channel; `None` if several people share it.
     pub owners: BTreeMap<Arc<str>, Option<Arc<str>>>,
+    /// The receivers that the people have for each channel, by the channel's name.
     pub channels: BTreeMap<Arc<str>, Channel>,
 }
 

@@ -84,6 +84,10 @@ pub struct StepTable {
 }
 
 impl StepTable {
+    /// Builds the steps of each receiver that has an escalation or an `on_call` key.
+    ///
+    /// `team_channels` are the receivers that have both an `on_call` key and their own
+    /// integrations.
     pub fn new(
         all: &[Escalation],
         schedules: &Schedules,
@@ -107,11 +111,13 @@ impl StepTable {
         }
     }
 
+    /// Returns whether no receiver has an escalation or an `on_call` key.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.by_source.is_empty()
     }
 
+    /// Returns the steps of the receiver `source`, if it has an escalation or an `on_call` key.
     #[inline]
     pub fn get(&self, source: &str) -> Option<&Steps> {
         if self.is_empty() { None } else { self.by_source.get(source) }

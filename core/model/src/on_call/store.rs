@@ -50,10 +50,12 @@ pub struct OnCallStore {
 pub struct OnCallSnapshot(Sorted<Id, Record>);
 
 impl OnCallSnapshot {
+    /// Returns the records in the order of their IDs.
     pub fn iter(&self) -> impl Iterator<Item = (&Id, &Record)> {
         self.0.iter()
     }
 
+    /// Returns the number of records of all kinds.
     pub fn len(&self) -> usize {
         self.0.len()
     }
@@ -99,9 +101,11 @@ const fn is_read_by_replay(id: &Id) -> bool {
 /// A record that was written.
 #[derive(Clone, Debug)]
 pub struct Changed {
+    /// The subject of the record.
     pub id: Id,
     /// Whether it is to be gossiped.
     pub is_shared: bool,
+    /// The content before the write; `None` if the record is new.
     pub old: Option<Content>,
 }
 
@@ -135,14 +139,17 @@ impl OnCallStore {
         store
     }
 
+    /// Returns a copy-on-write snapshot of all records.
     pub fn snapshot(&self) -> OnCallSnapshot {
         OnCallSnapshot(self.records.clone())
     }
 
+    /// Returns the index of the stored acknowledgements.
     pub const fn acknowledgements(&self) -> &Acknowledgements {
         &self.acknowledgements
     }
 
+    /// Returns the number of records of all kinds, including those about silences.
     pub fn len(&self) -> usize {
         self.records.len()
     }
@@ -153,10 +160,12 @@ impl OnCallStore {
         self.records.len() == self.shortened_silences
     }
 
+    /// Returns the number of records about shortened silences.
     pub const fn shortened_silences(&self) -> usize {
         self.shortened_silences
     }
 
+    /// Returns the stored record with an ID.
     pub fn get(&self, id: &Id) -> Option<&Record> {
         self.records.get(id)
     }
@@ -174,24 +183,29 @@ impl OnCallStore {
         })
     }
 
+    /// Returns the escalation count of the alert with a hash for one receiver.
     pub fn count(&self, receiver: &str, hash: u64) -> Option<Count> {
         self.counts(hash).find(|(name, ..)| ***name == *receiver).map(|(_, count, _)| count)
     }
 
+    /// Returns the stored overrides, including ended ones.
     pub const fn overrides(&self) -> &Overrides {
         &self.overrides
     }
 
+    /// Returns the index of the stored manual escalations.
     #[inline]
     pub const fn manual_escalations(&self) -> &ManualEscalations {
         &self.manual
     }
 
+    /// Returns the receivers that were paged by hand, by alert.
     #[inline]
     pub const fn responders(&self) -> &Responders {
         &self.responders
     }
 
+    /// Returns the messages that are followed for receipts or replies.
     pub const fn messages(&self) -> &Messages {
         &self.messages
     }
@@ -330,6 +344,8 @@ impl OnCallStore {
         self.write(now, id, expires_at, Content::Message(new.map(Arc::new)));
     }
 
+    /// Writes the escalation count of an alert for a receiver. Its retention depends on whether the
+    /// count is running.
     pub fn write_count(&mut self, now: Timestamp, receiver: &Arc<str>, hash: u64, count: Count) {
         let id = Id::Count(hash, receiver.clone());
         let life = if count.since.is_some() { ON_CALL_RETENTION } else { self.retention };

@@ -12,6 +12,7 @@ use campana_base::{hash::Fingerprint, time::Timestamp};
 /// A submitted form that acknowledges or escalates alerts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlertsSubmission {
+    /// The ID of the submission, which becomes the ID of its record.
     pub id: Arc<str>,
     /// The IDs of the acknowledgements that the page showed.
     pub acknowledgements: BTreeSet<Arc<str>>,
@@ -20,6 +21,7 @@ pub struct AlertsSubmission {
 /// A submitted form that takes a shift.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShiftSubmission {
+    /// The ID of the submission, which becomes the ID of its override.
     pub id: Arc<str>,
     /// The period that the form showed. The user may have requested another.
     pub shift: Range<Timestamp>,

@@ -24,6 +24,7 @@ pub struct Listing {
     next: Option<Arc<str>>,
     /// Each `on_call` receiver, and the receiver that it selects.
     selections: Vec<(Arc<str>, Arc<str>)>,
+    /// The schedule's shifts in the listed period.
     pub shifts: Vec<Shift>,
     /// The periods between the shifts, each with the reason why nobody can be named.
     pub unknown: Vec<(Range<Timestamp>, &'static str)>,
@@ -88,6 +89,7 @@ impl Listing {
         self.selections = own.filter_map(|(name, _)| selection(name)).collect();
     }
 
+    /// Returns the listings as a JSON array.
     pub fn json(all: impl IntoIterator<Item = Self>) -> String {
         let mut json = Json::default();
         json.list(all, |json, listing| json.object(|json| listing.write(json)));

@@ -20,6 +20,7 @@ pub struct Ended {
 }
 
 impl Ended {
+    /// Takes the ended silences, without indexing them yet.
     pub const fn new(silences: Vec<Arc<Silence>>) -> Self {
         Self { silences, lists: None, found: Vec::new() }
     }

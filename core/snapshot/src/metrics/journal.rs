@@ -49,6 +49,8 @@ impl Journal {
         self.has_failed = false;
     }
 
+    /// Sets the disk space gauges, in bytes: `journal_limit` is the journal size that triggers a
+    /// checkpoint, and `reserve` is the free space below which history is deleted.
     pub const fn set_space(&mut self, volume: Volume, journal_limit: u64, reserve: u64) {
         self.space = Some([volume.journal, journal_limit, volume.free, reserve]);
     }

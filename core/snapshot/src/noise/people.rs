@@ -41,6 +41,7 @@ impl PersonRow {
     /// The headings of [`cells`](Self::cells).
     pub const HEADINGS: [&str; 4] = ["Pages", "At night", "Acknowledged", "Time to acknowledge"];
 
+    /// Returns the row's table cells. The time to acknowledge is the median, or `-` without one.
     pub fn cells(&self) -> [String; 4] {
         let median = self.median_seconds().map(|it| format_prometheus(Duration::from_secs(it)));
         let [pages, at_night, acknowledged] =

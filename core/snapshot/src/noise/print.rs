@@ -26,6 +26,7 @@ impl Row {
     pub const HEADINGS: [&str; 6] =
         ["Notifications", "At night", "Failed", "Fired", "Short-lived", "Flapping"];
 
+    /// Returns the row's counts in the order of the report's columns.
     pub const fn counts(&self) -> [usize; 6] {
         [
             self.notifications,

@@ -92,6 +92,7 @@ impl AuditRecord {
         self
     }
 
+    /// Records the author that the request names, unless that is empty or the user's own name.
     pub fn set_author(&mut self, author: &str) {
         let is_other = !author.is_empty() && self.user.as_deref() != Some(author);
         self.facts.author = is_other.then(|| cut(author));

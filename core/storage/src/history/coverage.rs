@@ -48,6 +48,7 @@ pub enum GapCause {
 #[derive(Clone, Debug)]
 pub struct FileSpan {
     pub(super) number: Option<u64>,
+    /// When the file began recording.
     pub began: Timestamp,
     /// The time up to which it is known to be complete.
     pub last: Timestamp,
@@ -58,6 +59,7 @@ pub struct FileSpan {
     pub(super) has_stopped: bool,
     pub(super) is_damaged: bool,
     pub(super) is_live: bool,
+    /// The start and end of each period in which the process did not run although work was due.
     pub pauses: Vec<(Timestamp, Timestamp)>,
 }
 

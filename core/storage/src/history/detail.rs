@@ -98,8 +98,11 @@ pub enum Detail {
 /// An integration that has kept none of its destinations.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Redirected {
+    /// The name of the receiver.
     pub receiver: Arc<str>,
+    /// The name of the integration's kind, such as `webhook`.
     pub kind: Arc<str>,
+    /// The zero-based index among the receiver's integrations of the same kind.
     pub index: u32,
 }
 
@@ -125,22 +128,32 @@ pub enum MuteCause {
 /// A reply that has acknowledged nothing, with the alerts that it may have been about.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct IgnoredReply {
+    /// Who sent the reply.
     pub author: Arc<str>,
+    /// The name of the receiver that the reply came through.
     pub receiver: Arc<str>,
+    /// The integration that the reply came through, such as `slack[0]`.
     pub integration: Arc<str>,
+    /// The hashes of the alerts that the reply may have been about.
     pub alerts: Vec<u64>,
+    /// Why the reply has acknowledged nothing.
     pub reason: IgnoreReason,
 }
 
 /// A change of the alerts that an acknowledgement covers.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Coverage {
+    /// The ID of the acknowledgement.
     pub id: Arc<str>,
+    /// The author of the acknowledgement.
     pub created_by: Arc<str>,
+    /// The hashes of the affected alerts.
     pub alerts: Vec<u64>,
+    /// Why the acknowledgement stopped covering the alerts, or covers them again.
     pub change: CoverageChange,
 }
 
+/// Why an acknowledgement stopped covering some alerts, or covers them again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CoverageChange {
     /// The firing ended.
@@ -156,6 +169,7 @@ pub enum CoverageChange {
 pub struct Outcome {
     /// Microseconds since the notification became due.
     pub waited_us: u64,
+    /// The duration of the last attempt, in microseconds.
     pub last_attempt_us: u64,
     /// Whether it failed permanently.
     pub is_final: bool,
@@ -164,15 +178,20 @@ pub struct Outcome {
 /// A group's notifications to one integration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Target {
+    /// The name of the receiver.
     pub receiver: String,
+    /// The integration, such as `webhook[0]`.
     pub integration: String,
+    /// The key of the alert group.
     pub group_key: String,
 }
 
 /// A post of a firing alert, with its times as the client gave them.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Post {
+    /// The alert's hash in the notification log.
     pub hash: u64,
+    /// The posted start and end; `None` for one that the client omitted.
     pub times: (Option<Timestamp>, Option<Timestamp>),
     /// The start of the stored alert afterwards.
     pub starts_at: Timestamp,
@@ -181,9 +200,11 @@ pub struct Post {
 /// The state read from disk at a start or, in a later file, the state of the running process.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct State {
+    /// The times of the stored alerts.
     pub alerts: Vec<AlertState>,
     /// The records of the notification log as they are stored, pending alerts included.
     pub nflog: Vec<(nflog::Key, nflog::Entry)>,
+    /// Whether the process starts or is running, with the timers of its groups.
     pub process: Process,
     /// Whether notifications wait for [`Detail::Settled`].
     pub awaits_cluster: bool,
@@ -192,13 +213,21 @@ pub struct State {
 /// The part of a [`State`] that depends on whether the process starts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Process {
-    Starts { groups: Vec<(GroupMark, GroupState)>, has_read_journal: bool },
+    /// The process starts, and has read its state from disk.
+    Starts {
+        /// The stored timers of the groups.
+        groups: Vec<(GroupMark, GroupState)>,
+        /// Whether a journal was replayed, so that a checkpoint is due soon.
+        has_read_journal: bool,
+    },
+    /// The process was already running when the file began.
     Runs(Running),
 }
 
 /// The in-memory state of a running process, in addition to its stored state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Running {
+    /// When the process started.
     pub started_at: Timestamp,
     /// Only earlier versions set this.
     pub crashed_after: Option<Timestamp>,
@@ -211,11 +240,15 @@ pub struct Running {
 /// When a group of a running process flushes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Timer {
+    /// The group's identity across restarts.
     pub mark: GroupMark,
+    /// The group's next regular tick.
     pub next_flush: Timestamp,
     /// A flush that is scheduled before that tick.
     pub extra_flush: Option<Timestamp>,
+    /// The number of flushes that the group has started.
     pub flushes: u64,
+    /// Whether a flush of the group is in progress.
     pub is_flushing: bool,
     /// The time intervals that muted it at its last flush.
     pub muted_by: Vec<Arc<str>>,
@@ -228,11 +261,17 @@ pub struct Timer {
 /// The times of a stored alert.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct AlertState {
+    /// The alert's hash in the notification log.
     pub hash: u64,
+    /// When the alert started firing.
     pub starts_at: Timestamp,
+    /// When the alert resolves or has resolved.
     pub ends_at: Timestamp,
+    /// When the alert was last posted.
     pub updated_at: Timestamp,
+    /// Whether `ends_at` comes from `resolve_timeout` and not from the client.
     pub timeout: bool,
+    /// The alert's state if it has not been posted since a restart or a process pause.
     pub restored: Restored,
     /// Whether its last flush found it muted.
     pub is_muted: bool,
@@ -263,6 +302,7 @@ impl Detail {
 }
 
 impl AlertState {
+    /// Returns the times of an alert, with `is_muted` unset.
     pub const fn of(alert: &Alert, hash: u64, restored: Restored) -> Self {
         let (starts_at, ends_at) = (alert.starts_at.at, alert.ends_at.at);
         let (updated_at, timeout) = (alert.updated_at, alert.timeout);
@@ -285,6 +325,7 @@ impl Timer {
         }
     }
 
+    /// Returns the part of the timer that a checkpoint stores.
     pub const fn stored(&self) -> (GroupMark, GroupState) {
         (self.mark, GroupState { next_flush: self.next_flush, flushes: self.flushes })
     }

@@ -69,6 +69,7 @@ pub struct CoverageEvent {
 }
 
 impl CoverageEvent {
+    /// Returns whether the coverage ended because the acknowledgement's duration ran out.
     pub fn is_timeout(&self) -> bool {
         self.change == CoverageChange::TimedOut
     }
@@ -270,6 +271,7 @@ fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[u32])
 }
 
 impl RecordedHistory {
+    /// Returns the detail records of all files with their times, in recorded order.
     pub fn details(&self) -> impl Iterator<Item = (Timestamp, &Detail)> {
         let records = (0..self.file_count()).flat_map(|file| self.records(file));
         records.filter_map(|(_, record)| match record {

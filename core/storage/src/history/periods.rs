@@ -10,14 +10,17 @@ use campana_base::time::Timestamp;
 pub struct Periods(Vec<Range<Timestamp>>);
 
 impl Periods {
+    /// Returns a set of one period, or of none if `period` is empty.
     pub fn of(period: Range<Timestamp>) -> Self {
         Self(Vec::from_iter((!period.is_empty()).then_some(period)))
     }
 
+    /// Returns the periods in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = Range<Timestamp>> {
         self.0.iter().cloned()
     }
 
+    /// Returns the total duration of the periods.
     pub fn length(&self) -> Duration {
         self.iter().map(|period| period.end.since(period.start)).sum()
     }

@@ -70,6 +70,7 @@ pub struct NotificationRecord {
     pub took_us: u64,
     /// The range of its alerts in [`RecordedHistory::notified_alerts`].
     alerts: (u32, u32),
+    /// The wait, the duration of the last attempt, and whether a failure was permanent.
     pub outcome: Outcome,
     /// The index of its [duty](RecordedHistory::duty).
     duty: Option<u32>,
@@ -151,7 +152,9 @@ impl Event {
 /// An event or a detail.
 #[derive(Clone, Copy, Debug)]
 pub enum Record<'a> {
+    /// An event, which has its own time.
     Event(&'a Event),
+    /// A detail, with the time at which it was recorded.
     Detail(Timestamp, &'a Detail),
 }
 

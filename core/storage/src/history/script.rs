@@ -44,21 +44,28 @@ pub enum Purpose {
 pub struct Script {
     /// Everything but the steps.
     pub replay_input: ReplayInput,
+    /// Whether the replay reproduces history or compares configurations.
     pub purpose: Purpose,
+    /// The state in which the replay begins.
     pub first: Restart,
     /// The steps, in chronological order.
     pub steps: Vec<Scripted>,
+    /// The periods in which requests to receivers fail.
     pub failures: Vec<Failure>,
 }
 
 /// An action with its time, as in [`TimedStep`].
 #[derive(Clone, Debug)]
 pub struct Scripted {
+    /// The time of the action, as if the wall clock had never jumped.
     pub at: Timestamp,
+    /// How long a flush that ran after this action had already been due at that time.
     pub late: Duration,
+    /// The input that the replay applies at that time.
     pub action: Action,
 }
 
+/// One input of a replay.
 #[derive(Clone, Debug)]
 pub enum Action {
     /// Any step but [`Step::Config`].
@@ -71,6 +78,7 @@ pub enum Action {
     Rejoin(Alert),
     /// A firing alert has other annotations.
     Annotate(Alert),
+    /// As [`Detail::Posted`], with the alert.
     Repost(Box<(Alert, Post)>),
     /// As [`Detail::NewStart`], with the time of the last post of the earlier firing.
     NewStart(Alert, Timestamp),
@@ -90,9 +98,13 @@ pub enum Action {
     BeatGap(Box<(nflog::Key, Timestamp, Timestamp)>),
     /// A failure is over, so the notifications that it affects are retried.
     Recover(Box<Failure>),
+    /// The process stops running until the next [`Resume`](Self::Resume).
     Pause,
+    /// The process runs again after a [`Pause`](Self::Pause).
     Resume,
+    /// As [`Detail::Settled`].
     Settled,
+    /// As [`Detail::Stopping`].
     Stopping,
     /// The records continue after a gap.
     Restart(Box<Restart>),
@@ -101,14 +113,19 @@ pub enum Action {
 /// The state with which a history file begins.
 #[derive(Clone, Debug)]
 pub struct Restart {
+    /// The wall clock time at which the file begins.
     pub wall: Timestamp,
     /// Whether a process starts. If not, one is running already.
     pub is_start: bool,
+    /// The text of the configuration, with its secrets masked.
     pub config: String,
+    /// The recorded flags, with the defaults of the version that recorded them.
     pub flags: String,
+    /// The state in the form of a checkpoint.
     pub saved: Saved,
     /// Whether `saved` is the complete state of the process. Version 0.2 recorded less.
     pub is_complete: bool,
+    /// Whether notifications wait for [`Action::Settled`].
     pub awaits_cluster: bool,
     /// The rest of the state of a running process.
     pub running: Option<RunningState>,
@@ -117,7 +134,9 @@ pub struct Restart {
 /// The state of a running process that [`Saved`] does not hold.
 #[derive(Clone, Debug)]
 pub struct RunningState {
+    /// The start time and the timers of the process.
     pub process: Running,
+    /// The times of the stored alerts.
     pub alerts: Vec<AlertState>,
 }
 

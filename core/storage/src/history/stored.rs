@@ -25,11 +25,14 @@ const WINDOW_BYTES: (usize, usize) = (16 << 20, 16 << 10);
 /// History files in the order of their numbers, with the memory for reading them.
 #[derive(Clone, Debug)]
 pub struct StoredHistory {
+    /// The files, oldest first.
     pub files: Vec<LazyFile>,
+    /// The memory budget for reading the files, in bytes.
     pub bytes_max: usize,
 }
 
 impl StoredHistory {
+    /// Takes the files, with a memory budget that leaves room for a what-if run if there is one.
     pub const fn new(files: Vec<LazyFile>, is_what_if_running: bool) -> Self {
         let taken = if is_what_if_running { WHAT_IF_MEMORY_BYTES } else { 0 };
         Self { files, bytes_max: MEMORY_BYTES - taken }

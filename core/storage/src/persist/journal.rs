@@ -558,6 +558,7 @@ impl Journal {
         self.changes.compact_len() > JOURNAL_REPETITIONS
     }
 
+    /// Marks the journal as failed with an error, and drops the changes that are not written yet.
     pub fn fail(&mut self, err: &str) {
         self.health = Health::Failed { err: err.into(), covered: false };
         self.in_flight = None;

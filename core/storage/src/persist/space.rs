@@ -51,6 +51,7 @@ pub struct Space {
 }
 
 impl Space {
+    /// Returns the sizes before the first checkpoint and the first measurement of the volume.
     pub const fn new() -> Self {
         Self { journal_min: JOURNAL_BYTES, checkpoint: (0, 0), volume: None }
     }
@@ -61,10 +62,12 @@ impl Space {
         self.journal_min = unit.saturating_mul((numerator as u64).saturating_pow(2));
     }
 
+    /// Records the size of a checkpoint that was just encoded, and its number of alerts.
     pub const fn on_encoded(&mut self, bytes: usize, alerts: usize) {
         self.checkpoint = (bytes as u64, alerts);
     }
 
+    /// Records the runtime's latest measurement of the volume.
     pub const fn on_measured(&mut self, volume: Volume) {
         self.volume = Some(volume);
     }

@@ -26,6 +26,7 @@ const DAY: i64 = 86_400;
 pub struct JobSchedule {
     /// The expression as it was written.
     pub expression: String,
+    /// The time zone in which the expression is evaluated.
     pub location: Location,
     /// How long after a scheduled time the beat may come.
     pub grace: Duration,

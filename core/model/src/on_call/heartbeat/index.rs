@@ -33,6 +33,7 @@ pub struct Judgement {
     pub sender: Labels,
     /// Whether the sender has no heartbeat of its own, so that its failure needs its own alert.
     pub is_unlisted: bool,
+    /// Whether the report is a beat, a failure or neither.
     pub outcome: Outcome,
 }
 

@@ -31,15 +31,18 @@ pub enum Sign {
 }
 
 impl Sign {
+    /// Returns the time of the configuration, the last beat or the last failure report.
     pub const fn at(&self) -> Timestamp {
         let (Self::Configured(at) | Self::Beat(at) | Self::Failed { at, .. }) = self;
         *at
     }
 
+    /// Returns whether the job has reported a failure since its last beat.
     pub const fn is_failure(&self) -> bool {
         matches!(self, Self::Failed { .. })
     }
 
+    /// Returns the time of the last beat; `None` if there never was one.
     pub const fn beat(&self) -> Option<Timestamp> {
         match self {
             Self::Configured(_) => None,
@@ -90,6 +93,7 @@ impl Sign {
         Self::Failed { at, since: starts.fold(at, Ord::min), beat, failure }
     }
 
+    /// Returns the sign in a heartbeat's record; `None` for any other record.
     pub const fn of(record: &Record) -> Option<&Self> {
         if let Content::Heartbeat(sign) = &record.content { Some(sign) } else { None }
     }

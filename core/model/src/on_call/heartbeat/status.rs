@@ -22,6 +22,7 @@ pub struct HeartbeatStatus {
     pub heartbeat: Arc<Heartbeat>,
     /// Whether its own alert fires.
     pub is_missing: bool,
+    /// The last beat or failure report, or else the time of the first configuration.
     pub last: Sign,
     /// The end of the grace period after a start.
     pub not_before: Timestamp,
@@ -32,7 +33,9 @@ pub struct HeartbeatStatus {
 /// An unlisted sender whose alert fires.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailedSender {
+    /// The labels of the sender's alert.
     pub alert_labels: Labels,
+    /// The failure that the sender has reported.
     pub report: Arc<SenderFailure>,
 }
 

@@ -51,21 +51,26 @@ pub enum Claim {
     Notice,
     /// A result field whose value is not a known word.
     Unknown,
+    /// The job has succeeded.
     Success,
     /// An alerting system's webhook: its alert has resolved.
     Resolved,
     /// The job only logs or was skipped, or the request is a test.
     Log,
+    /// The job has started.
     Start,
     /// An alerting system's webhook: its alert fires.
     Firing,
+    /// The job has failed.
     Failure,
 }
 
 /// A claim, and the words in which an alert repeats it.
 #[derive(Clone, Debug)]
 pub struct Statement {
+    /// The meaning of the part of the request.
     pub claim: Claim,
+    /// The words that an alert shows for the claim.
     pub text: String,
 }
 

@@ -9,7 +9,9 @@ use super::query::decode;
 /// `success_text` and `failure_text`. The label sets of one heartbeat share them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ResultTexts {
+    /// The strings of `success_text`. If there are any, a request needs one of them to be a beat.
     pub success: Arc<[String]>,
+    /// The strings of `failure_text`, any of which makes a request a failure report.
     pub failure: Arc<[String]>,
 }
 

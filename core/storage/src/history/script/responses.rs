@@ -22,12 +22,17 @@ const SLOW: Duration = Duration::from_secs(1);
 /// A period in which requests fail.
 #[derive(Clone, Debug)]
 pub struct Failure {
+    /// The name of the receiver.
     pub receiver: String,
+    /// The integration, such as `webhook[0]`.
     pub integration: String,
     /// `None` for all groups.
     pub group_key: Option<String>,
+    /// The start of the period.
     pub from: Timestamp,
+    /// The end of the period.
     pub until: Timestamp,
+    /// Whether the requests fail permanently, so that they are not retried.
     pub is_final: bool,
 }
 
