@@ -15,7 +15,6 @@ use std::{
 };
 
 use campana_core::time::{Stamp, Timestamp, rfc3339::write_millis};
-use campana_sim_world::SimRng;
 use campana_sim::{
     model,
     schedule::{
@@ -23,6 +22,7 @@ use campana_sim::{
         Schedule, Selector, Sender, Settings, Silence, Span, Webhook,
     },
 };
+use campana_sim_world::SimRng;
 use campana_tests::{
     cluster::free_address,
     drivers::{Launcher, Program},

@@ -49,6 +49,4 @@ pub use self::{
     store::OnCallStore,
     typed_time::{parse_printed_time, parse_shift_time},
 };
-pub use self::{
-    steps::StepTable, store::OnCallSnapshot,
-};
+pub use self::{steps::StepTable, store::OnCallSnapshot};

@@ -98,11 +98,7 @@ impl View {
     }
 
     /// Returns the manual escalations of an alert from a time on, oldest first.
-    pub fn manual_escalations(
-        &self,
-        entry: &Entry,
-        since: Timestamp,
-    ) -> Vec<&ManualEscalation> {
+    pub fn manual_escalations(&self, entry: &Entry, since: Timestamp) -> Vec<&ManualEscalation> {
         let all = self.records.manual_escalations().since(entry.nflog_hash, since);
         let mut all = Vec::from_iter(all.map(|it| &*it.1));
         all.sort_by_key(|it| it.at);

@@ -42,7 +42,7 @@ use campana_storage::persist::{
     AckCondition, Append, CHECKPOINT_FILE, Journal, Record, Round, Saved, Schedule, Space, Urgency,
 };
 
-use super::{Output, Work, effects::Effects, checkpoint::Checkpoint};
+use super::{Output, Work, checkpoint::Checkpoint, effects::Effects};
 
 /// How long a post of alerts waits for the disk before it gets status 503. Senders post one batch
 /// after the other, so a longer wait would hold back their next alerts. With the time to handle the

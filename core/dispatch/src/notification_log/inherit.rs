@@ -343,12 +343,7 @@ impl NotificationLog {
 
     /// Copies entries to the groups with the same receiver, labels and alerts, from routes that
     /// have no such group any more. `ended` are alerts outside all groups that may rejoin one.
-    pub fn adopt_moved(
-        &mut self,
-        state: &StateRef<'_>,
-        ended: &[AlertId],
-        groups: &EntryGroups,
-    ) {
+    pub fn adopt_moved(&mut self, state: &StateRef<'_>, ended: &[AlertId], groups: &EntryGroups) {
         let config = state.config;
         let mut returning: BTreeMap<Arc<str>, BTreeMap<&str, Vec<u64>>> = BTreeMap::new();
         for entry in ended.iter().map(|&id| state.alert(id)) {
@@ -425,11 +420,7 @@ impl NotificationLog {
 
     /// Marks alerts that are open in entries without a group as unconfirmed in their current
     /// groups, and returns them.
-    pub fn adopt_regrouped(
-        &mut self,
-        state: &StateRef<'_>,
-        groups: &EntryGroups,
-    ) -> Vec<AlertId> {
+    pub fn adopt_regrouped(&mut self, state: &StateRef<'_>, groups: &EntryGroups) -> Vec<AlertId> {
         let mut open: BTreeMap<u64, Vec<(&Key, Timestamp)>> = BTreeMap::new();
         let left =
             groups.without_group(&self.entries).filter(|(key, _)| !is_digest(&key.group_key));

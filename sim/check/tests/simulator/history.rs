@@ -15,8 +15,8 @@ use campana_core::{
     },
     time::Timestamp,
 };
-use campana_sim_world::{Fleet, SimRng};
 use campana_sim::workload::{Accepted, Faults, HOOKS, Setup, Workload, accepted, history};
+use campana_sim_world::{Fleet, SimRng};
 use campana_storage::history::{EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, bundle};
 
 use crate::seeds::for_each_seed;

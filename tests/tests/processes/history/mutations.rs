@@ -3,8 +3,8 @@
 
 use std::{collections::BTreeSet, fs};
 
-use campana_sim_world::{Fleet, HostSpec, SimRng};
 use campana_sim::workload::{Faults, Workload, accepted, history};
+use campana_sim_world::{Fleet, HostSpec, SimRng};
 use serde_json::json;
 
 use super::{Output, ctl, json_of};

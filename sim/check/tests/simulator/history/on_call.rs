@@ -10,8 +10,8 @@ use campana_core::{
     },
     time::Timestamp,
 };
-use campana_sim_world::{Fleet, HostSpec, SimRng};
 use campana_sim::workload::{Faults, Workload};
+use campana_sim_world::{Fleet, HostSpec, SimRng};
 use campana_storage::history::{
     HistoryFilter, RecordedHistory, bundle, on_call::ESCALATION_REASON,
 };

@@ -1,7 +1,6 @@
 //! What a reply acknowledges, and why it does not (docs/REPLIES.md).
 
 use campana_base::event::Event;
-use campana_sim_world::Behaviour;
 use campana_sim::{
     generate::empty,
     play::play,
@@ -10,6 +9,7 @@ use campana_sim::{
         Webhook,
     },
 };
+use campana_sim_world::Behaviour;
 use serde_json::Value;
 
 use super::{DAY, Test, config};

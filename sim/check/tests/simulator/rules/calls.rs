@@ -1,12 +1,12 @@
 //! Rule 11: calls under a limit take turns.
 
-use campana_sim_world::phone_settings;
 use campana_sim::{
     check::check,
     generate::empty,
     play::play,
     schedule::{Alert, Medium, Role, Sender, Span, Webhook},
 };
+use campana_sim_world::phone_settings;
 
 use super::{DAY, HOUR, Test, config, responds};
 

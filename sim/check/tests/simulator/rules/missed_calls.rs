@@ -6,7 +6,6 @@
 use std::{ops::Range, sync::Mutex, thread};
 
 use campana_config::join_extensions;
-use campana_sim_world::phone_settings;
 use campana_sim::{
     generate::{default_settings, empty},
     parallel::{attempt, for_each},
@@ -16,6 +15,7 @@ use campana_sim::{
         Role, Schedule, Selector, Sender, Span, Webhook,
     },
 };
+use campana_sim_world::phone_settings;
 use serde_json::Value;
 
 use super::{DAY, Test};

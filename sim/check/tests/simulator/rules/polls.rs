@@ -1,7 +1,7 @@
 //! Polls keep to the limits of their services, also in a receiver test (docs/REPLIES.md).
 
-use campana_sim_world::{Behaviour, phone_settings};
 use campana_sim::schedule::Medium;
+use campana_sim_world::{Behaviour, phone_settings};
 
 use super::{Test, config, responds};
 

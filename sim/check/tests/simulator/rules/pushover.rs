@@ -1,8 +1,8 @@
 //! Pushover gets two requests at a time, and a pause after a server error
 //! (docs/reference/integrations.md).
 
-use campana_sim_world::{Behaviour, phone_settings};
 use campana_sim::schedule::Medium;
+use campana_sim_world::{Behaviour, phone_settings};
 
 use super::{HOUR, Test, responds};
 
