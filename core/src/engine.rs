@@ -304,6 +304,7 @@ impl Engine {
     }
 
     /// Returns an immutable snapshot of the current state, for readers.
+    #[doc(hidden)]
     pub fn view(&self) -> Arc<View> {
         let mut metrics = self.observers.metrics_for_readers();
         if let Some(cluster) = self.replication.cluster() {

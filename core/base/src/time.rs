@@ -6,6 +6,7 @@
 
 pub mod civil;
 pub mod duration;
+#[doc(hidden)]
 pub mod http_date;
 pub mod rfc3339;
 pub mod zone;

@@ -11,6 +11,7 @@ use crate::{
 
 impl Config {
     /// Returns the files that [`load_credentials`](Self::load_credentials) reads.
+    #[doc(hidden)]
     pub fn credential_files<'a>(
         &'a self,
         web_file: Option<&'a str>,
@@ -61,6 +62,7 @@ impl Config {
     }
 
     /// Adds a warning if replacing `active` with this configuration turns access control off.
+    #[doc(hidden)]
     pub fn check_rules_remain(&mut self, active: &Self) {
         let (Some(rules), None) = (active.access_rules(), self.access_rules()) else { return };
         self.extensions.has_lost_access_rules = true;

@@ -12,6 +12,7 @@ impl Config {
     /// It has no inhibit rules, since a fork takes them over with
     /// its index; no heartbeats, which a fork does not monitor; and no limits, which depend on the
     /// other groups.
+    #[doc(hidden)]
     pub fn excerpt<'a>(
         &'a self,
         routes: impl Iterator<Item = &'a Route>,

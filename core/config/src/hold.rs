@@ -14,6 +14,7 @@ const REMEDY_UNDER_RULES: &str = "run campanactl reload as an authenticated user
 
 impl Config {
     /// Returns why this configuration must not replace `active` automatically, with the remedy.
+    #[doc(hidden)]
     pub fn needs_confirmation(&self, active: &Self) -> Option<String> {
         let template = self.template_files.iter().find_map(|(path, has_any)| {
             (!has_any && active.template_files.get(path) == Some(&true)).then_some(&**path)
@@ -38,6 +39,7 @@ impl Config {
 
     /// Keeps the warning about removed access rules, because an automatic reload follows every
     /// manual one.
+    #[doc(hidden)]
     pub fn keep_access_warning(&mut self, active: &Self) {
         self.extensions.has_lost_access_rules =
             active.extensions.has_lost_access_rules && self.access_rules().is_none();

@@ -147,6 +147,7 @@ pub struct Config {
     /// The YAML document, for the source locations of warnings from [`Config::complete`].
     document: Option<Arc<campana_yaml::Node>>,
     /// The host's time zone, for the templates that [`Config::complete`] parses.
+    #[doc(hidden)]
     pub local: LocalZone,
     replies: replies::ReplySettings,
     extensions: Extensions,
@@ -156,16 +157,20 @@ pub struct Config {
     /// It is computed when it is first needed.
     reader_view: Arc<OnceBox<reader_view::ReaderView>>,
     /// The values that were taken from the environment.
+    #[doc(hidden)]
     pub expanded: Redactor,
     /// The index of each receiver.
     receiver_indexes: Map<Arc<str>, usize>,
     /// The receivers as the files have them, for the comparison with other configurations.
+    #[doc(hidden)]
     pub outline: Arc<outline::Outline>,
     /// The `limit` of the receivers that have one.
+    #[doc(hidden)]
     pub limits: BTreeMap<String, Limit>,
     /// Whether each template file has any template.
     template_files: BTreeMap<String, bool>,
     /// The integrations that a simulation has replaced, by receiver.
+    #[doc(hidden)]
     pub replaced: BTreeMap<Arc<str>, Vec<Arc<Integration>>>,
 }
 
@@ -194,12 +199,14 @@ impl Config {
     /// Returns whether a route's groups can notify a receiver: as their own, by a step, or as the
     /// channel of a person.
     #[inline]
+    #[doc(hidden)]
     pub fn can_notify(&self, route: &route::Route, receiver: &str) -> bool {
         self.extensions.steps.can_notify(&route.receiver, receiver)
     }
 
     /// Returns the function that says when steps are due.
     #[inline]
+    #[doc(hidden)]
     pub fn step_schedule<'a>(&'a self, records: &'a OnCallStore, now: Timestamp) -> Schedule<'a> {
         let Extensions { steps: escalations, schedules, .. } = &self.extensions;
         Schedule {
@@ -214,6 +221,7 @@ impl Config {
 
     /// Returns the route whose group notifies the responders of an alert at a time, so that they
     /// are paged once. One without time intervals is preferred, because its group stays the same.
+    #[doc(hidden)]
     pub fn responder_route(&self, labels: &Labels, at: Timestamp) -> &route::Route {
         let mut ids = Vec::new();
         self.tree.matches(labels, &mut ids);
@@ -241,6 +249,7 @@ impl Config {
 
     /// Returns whether a maintenance window mutes a label set at a time.
     #[inline]
+    #[doc(hidden)]
     pub fn is_in_maintenance(&self, labels: &Labels, at: Timestamp) -> bool {
         !self.extensions.maintenance_windows.is_empty()
             && self.muting_windows(labels, at).next().is_some()
@@ -310,11 +319,13 @@ impl Config {
 
     /// Returns the notification rate limit of a receiver, if it has one.
     #[inline]
+    #[doc(hidden)]
     pub fn limit(&self, receiver: &str) -> Option<Limit> {
         self.limits.get(receiver).copied()
     }
 
     /// Returns whether the notifications of a log key are calls that take turns.
+    #[doc(hidden)]
     pub fn queues_calls(&self, key: &nflog::Key) -> bool {
         let follower =
             self.limit(&key.receiver).and_then(|_| self.integration(key)?.kind.follower());
@@ -323,23 +334,27 @@ impl Config {
 
     /// Returns whether a receiver has on-call settings but no alerts, as after it was renamed in
     /// only one file.
+    #[doc(hidden)]
     pub fn is_detached(&self, receiver: &Receiver) -> bool {
         !receiver.used && self.extensions.escalates(&receiver.name)
     }
 
     /// Returns a receiver's integrations as the files have them. Those of a simulation do not show
     /// whether a reload has edited or moved one.
+    #[doc(hidden)]
     pub fn as_written<'a>(&'a self, receiver: &'a Receiver) -> &'a [Arc<Integration>] {
         self.replaced.get(&receiver.name).unwrap_or(&receiver.integrations)
     }
 
     /// Returns the integration of a log key.
+    #[doc(hidden)]
     pub fn integration(&self, key: &nflog::Key) -> Option<&Arc<Integration>> {
         let mut all = self.receiver(&key.receiver)?.integrations.iter();
         all.find(|it| *it.name == *key.integration && it.index == key.index)
     }
 
     /// Returns whether the integration of a log key exists and has `send_resolved`.
+    #[doc(hidden)]
     pub fn sends_resolved(&self, key: &nflog::Key) -> bool {
         self.integration(key).is_some_and(|it| it.send_resolved)
     }

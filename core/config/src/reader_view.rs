@@ -43,6 +43,7 @@ pub fn is_reader(actor: Option<&Actor>) -> bool {
 
 impl Config {
     /// Returns the printed main file and extensions file as an actor may see them.
+    #[doc(hidden)]
     pub fn printed_for(&self, actor: Option<&Actor>) -> [&str; 2] {
         if !is_reader(actor) {
             return [&self.original, &self.extensions.original];
@@ -52,11 +53,13 @@ impl Config {
     }
 
     /// Returns a delivery error as an actor may see it.
+    #[doc(hidden)]
     pub fn error_for<'a>(&self, actor: Option<&Actor>, error: &'a str) -> Cow<'a, str> {
         if is_reader(actor) { self.public_error(error).into() } else { error.into() }
     }
 
     /// Returns a delivery error without phone numbers and the values that only admins see.
+    #[doc(hidden)]
     pub fn public_error(&self, error: &str) -> String {
         let hidden = self.reader_view().hidden.iter().filter(|value| error.contains(*value));
         phone::mask_error(

@@ -29,22 +29,26 @@ impl ReplySettings {
 impl Config {
     /// Returns whether a receiver has `acknowledge_by_reply`.
     #[inline]
+    #[doc(hidden)]
     pub fn takes_replies(&self, receiver: &str) -> bool {
         self.replies.replies.contains(receiver)
     }
 
     /// Returns whether a receiver has `notify_acknowledged`.
+    #[doc(hidden)]
     pub fn wants_notices(&self, receiver: &str) -> bool {
         self.replies.notices.contains(receiver)
     }
 
     /// Returns whether any receiver has `notify_acknowledged`.
+    #[doc(hidden)]
     pub fn has_notices(&self) -> bool {
         !self.replies.notices.is_empty()
     }
 
     /// Turns both keys and handoff messages off, for a simulation that would count a notice as a
     /// notification.
+    #[doc(hidden)]
     pub fn disable_replies(&mut self) {
         self.replies = ReplySettings::default();
         self.extensions.schedules.schedules.values_mut().for_each(|it| it.handoff_via = None);

@@ -17,6 +17,7 @@ pub(super) type PathLocations = BTreeMap<String, Problem>;
 
 impl Config {
     /// Returns the secret files in use, each once.
+    #[doc(hidden)]
     pub fn secret_files(&self) -> Vec<String> {
         if self.path_locations.is_empty() {
             return Vec::new();

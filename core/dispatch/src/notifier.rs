@@ -366,7 +366,7 @@ impl Notifier {
     }
 
     /// Returns the groups whose last flush held a notification back after a start or a pause.
-    pub const fn withheld(&mut self) -> &mut Withheld {
+    pub const fn withheld_mut(&mut self) -> &mut Withheld {
         &mut self.withheld
     }
 

@@ -120,6 +120,7 @@ pub struct Comparison {
     /// Caveats about information that the history lacks.
     pub notes: Vec<String>,
     /// Whether the recorded configurations only log, so that no person can lose an alert.
+    #[doc(hidden)]
     pub is_trial: bool,
 }
 
@@ -155,6 +156,7 @@ impl Comparison {
     }
 
     /// Returns the first sentence for people: the summary or, after a trial, what would be sent.
+    #[doc(hidden)]
     pub fn headline(&self) -> String {
         if !self.is_trial || self.alerts == 0 {
             return self.summary();

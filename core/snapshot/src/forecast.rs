@@ -52,6 +52,7 @@ pub struct ForecastNotification {
 impl ForecastNotification {
     /// Returns the last error of the integration if it is failing, which makes a predicted delivery
     /// uncertain.
+    #[doc(hidden)]
     pub fn failure<'a>(&self, view: &'a View) -> Option<&'a str> {
         view.health.iter().find_map(|(slot, health)| match &health.state {
             State::Fails { error, .. }

@@ -158,8 +158,10 @@ impl Auditor {
             Request::TestReceiver(test) => {
                 self.attempts.push(Some(actor.audit("receiver.test", &test.receiver)))
             }
-            Request::Reload { dry_run: false } => {
-                self.attempts.push(Some(actor.audit("reload", "")))
+            Request::Reload { dry_run } => {
+                if !*dry_run {
+                    self.attempts.push(Some(actor.audit("reload", "")));
+                }
             }
             Request::Acknowledge(draft) => {
                 let mut record = actor.audit(ACKNOWLEDGE, &describe("", &draft.matcher_sets));
@@ -197,7 +199,6 @@ impl Auditor {
             | Request::JobFailed(..)
             | Request::JobStarted(..)
             | Request::ReportJob(_)
-            | Request::Reload { dry_run: true }
             | Request::WhatIf(_) => {}
             _ => unreachable!("every request has an arm, as the lint above checks"),
         }

@@ -219,8 +219,8 @@ impl Engine {
             if !self.records.is_empty() {
                 self.on_call.on_new(&mut self.state.lend(now), &self.records, id);
             }
-            if !self.notifier.withheld().is_empty() {
-                self.notifier.withheld().on_new(&mut self.state.lend(now), id);
+            if !self.notifier.withheld_mut().is_empty() {
+                self.notifier.withheld_mut().on_new(&mut self.state.lend(now), id);
             }
         }
     }
@@ -235,9 +235,9 @@ impl Engine {
         let state = &mut self.state.lend(now);
         if refires {
             self.on_call.on_refired(state, &self.records, id);
-            self.notifier.withheld().on_new(state, id);
-        } else if !self.notifier.withheld().is_empty() {
-            self.notifier.withheld().on_confirmed(state, id);
+            self.notifier.withheld_mut().on_new(state, id);
+        } else if !self.notifier.withheld_mut().is_empty() {
+            self.notifier.withheld_mut().on_confirmed(state, id);
         }
     }
 
@@ -510,7 +510,7 @@ impl Engine {
             dispatcher::close_forgotten(&cx.state, cx.log, id);
         }
         let state = &mut cx.state;
-        notifier.withheld().on_flush(id);
+        notifier.withheld_mut().on_flush(id);
         let flush = dispatcher::select(state, cx.log, &config, id, tick);
         let mut in_progress = Dispatcher::flush_record(state, cx.log, id, &flush);
         // An alert that expired during the downtime stops inhibiting when the warm-up ends.

@@ -189,7 +189,7 @@ impl Storage {
         Self {
             journal: Journal::new(settings.storage_journal.then_some(settings.storage_sync), saved),
             schedule,
-            space: Space::new(),
+            space: Space::default(),
             encoding: None,
             until_synced: VecDeque::new(),
             until_written: VecDeque::new(),

@@ -1,6 +1,5 @@
 //! History: alerts that fired and resolved, silences, configurations, cluster members and
-//! notifications. It is stored in small files, for queries and for
-//! [`simulation`](campana_core::simulation).
+//! notifications. It is stored in small files, for queries and for replays.
 //!
 //! A file holds its records in chronological order, in appended blocks. Strings are stored once, or
 //! a few times if there are many, and are referred to by number, so a week of 35,000 alerts takes a

@@ -13,7 +13,7 @@ const AUDIT_REFUSALS_WINDOW: Duration = Duration::from_secs(600);
 /// per day, and 10 MB with the longest texts. Further ones are only counted.
 const AUDIT_REFUSALS_MAX: usize = 60;
 
-/// The share of [`AUDIT_REFUSALS_MAX`] for one user, so that a client that keeps retrying does not
+/// The share of `AUDIT_REFUSALS_MAX` for one user, so that a client that keeps retrying does not
 /// hide the others.
 pub const AUDIT_REFUSALS_PER_USER_MAX: usize = 20;
 

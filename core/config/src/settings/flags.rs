@@ -96,20 +96,28 @@ macro_rules! table {
             $($( #[doc(hidden)]
             pub $field: $type, )?)*
             /// The clustering options.
+            #[doc(hidden)]
             pub cluster: Cluster,
             /// The file name under which the binary was invoked.
+            #[doc(hidden)]
             pub program: String,
             /// The environment variables that affect requests.
+            #[doc(hidden)]
             pub environment: Environment,
             /// The values for `${env:NAME}`; `None` if references become placeholders.
+            #[doc(hidden)]
             pub variables: Option<Environment>,
             /// The time zone of the host.
+            #[doc(hidden)]
             pub local_zone: LocalZone,
             /// The optional abilities that the runtime has declared.
+            #[doc(hidden)]
             pub capabilities: Vec<Capability>,
             /// Whether the feature `muted-alerts-in-nflog` was requested.
+            #[doc(hidden)]
             pub wants_muted_in_nflog: bool,
             /// Whether the command line has any `--cluster.*` flag.
+            #[doc(hidden)]
             pub has_cluster_flags: bool,
         }
 

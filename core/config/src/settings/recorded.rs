@@ -19,6 +19,7 @@ impl Settings {
     }
 
     /// Returns the local time zone and the recorded flags, unless they can be omitted.
+    #[doc(hidden)]
     pub fn recorded_flags(&self) -> String {
         let defaults = Self::unrecorded();
         let mut words = Vec::from_iter(self.local_zone.text().map(|zone| format!("TZ={zone}")));
@@ -38,6 +39,7 @@ impl Settings {
 
     /// Parses [recorded flags](Self::recorded_flags) into settings. Unknown flags, such as those of
     /// a later version, are ignored.
+    #[doc(hidden)]
     pub fn of_recorded(flags: &str) -> Self {
         let read = |words: &[&str]| Self::from_flags(words).ok();
         let is_known = |word: &&str| word.starts_with("--") && read(&[word]).is_some();

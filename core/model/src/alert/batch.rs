@@ -57,6 +57,7 @@ pub struct PostedRef<'a> {
 
 impl AlertBatch {
     /// Creates a batch that posts an existing alert with the given start and end.
+    #[doc(hidden)]
     pub fn of(alert: &super::Alert, times: (Option<Stamp>, Option<Stamp>)) -> Self {
         let mut batch = Self::new();
         batch.push_labels(&alert.labels, &alert.annotations, &alert.generator_url, times);

@@ -5,7 +5,7 @@
 //! and a restart of a sender resets it. The exception is a time in which no server ran.
 //!
 //! Whatever lasts for one firing, such as an acknowledgement, knows when it began and keeps an
-//! [`End`]. [`Evidence::apply`] is the only function that changes that.
+//! [`End`]. `Evidence::apply` is the only function that changes that.
 
 use core::time::Duration;
 
@@ -56,7 +56,7 @@ pub struct Update {
     pub before: LastPost,
     /// The end that the alert has now.
     pub ends_at: Timestamp,
-    /// Whether it is a [routine resend](LastPost::is_resent).
+    /// Whether it is a routine resend of the last post.
     pub is_resend: bool,
     /// Whether the generator URL names another sender of the same rule. `change` ignores that.
     pub(crate) has_new_sender: bool,

@@ -71,14 +71,19 @@ pub struct AcknowledgementDraft {
     /// How long it lasts; `None` selects the configured duration.
     pub duration: Option<Duration>,
     /// The requested start. It is only checked, since an acknowledgement starts at once.
+    #[doc(hidden)]
     pub starts_at: Option<Timestamp>,
     /// The requested end, which replaces `duration`.
+    #[doc(hidden)]
     pub ends_at: Option<Timestamp>,
     /// The alerts that the author saw. If set, no other alert is covered.
+    #[doc(hidden)]
     pub fingerprints: Option<BTreeSet<Fingerprint>>,
     /// When the author saw the alerts. If set, no firing that started later is covered.
+    #[doc(hidden)]
     pub seen_at: Option<Timestamp>,
     /// The form that has sent it, if one has.
+    #[doc(hidden)]
     pub submission: Option<AlertsSubmission>,
 }
 
@@ -151,6 +156,7 @@ impl AcknowledgementDraft {
     }
 
     /// Returns whether an alert matches, fires now, and was seen by the author.
+    #[doc(hidden)]
     pub fn selects(&self, entry: &alert::Entry, now: Timestamp) -> bool {
         self.fingerprints.as_ref().is_none_or(|seen| seen.contains(&entry.fingerprint))
             && self.seen_at.is_none_or(|at| started_by(entry, at))
@@ -159,6 +165,7 @@ impl AcknowledgementDraft {
     }
 
     /// Creates the acknowledgement for those of `alerts` that match and fire now.
+    #[doc(hidden)]
     pub fn accept<'a>(
         &self,
         now: Timestamp,
@@ -202,6 +209,7 @@ impl AcknowledgementDraft {
     }
 
     /// Checks that the draft has matchers and an author, and that none of its strings is too long.
+    #[doc(hidden)]
     pub fn check_texts(&self) -> Result<(), AcknowledgementError> {
         if self.matcher_sets.is_empty() || self.matcher_sets.iter().any(Matchers::is_empty) {
             return Err(AcknowledgementError::NoMatchers);

@@ -186,8 +186,9 @@ impl ManualEscalations {
         self.by_id.get(id).is_some()
     }
 
+    /// Returns whether no manual escalation is stored.
     #[inline]
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
 

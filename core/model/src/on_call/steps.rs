@@ -73,7 +73,7 @@ impl Steps {
     }
 }
 
-/// The [`Steps`] of all receivers that have any.
+/// The `Steps` of all receivers that have any.
 #[derive(Clone, Debug, Default)]
 pub struct StepTable {
     by_source: Arc<Map<Arc<str>, Steps>>,

@@ -60,6 +60,11 @@ impl OnCallSnapshot {
         self.0.len()
     }
 
+    /// Returns whether there is no record.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
     /// As [`encode`](Self::encode), without the messages, which have phone numbers, and the other
     /// records that no replay reads.
     pub fn encode_for_history(&self) -> impl Iterator<Item = (Key, Entry)> {

@@ -423,6 +423,7 @@ fn from_draft(id: Id, draft: Draft, starts_at: Timestamp, updated_at: Timestamp)
 
 impl Draft {
     /// Checks the times and the matchers.
+    #[doc(hidden)]
     pub fn check(&self, now: Timestamp, mode: campana_labels::Mode) -> Result<(), SetError> {
         if self.starts_at >= self.ends_at {
             return Err(SetError::StartNotBeforeEnd);

@@ -49,7 +49,7 @@ pub(crate) const JOURNAL_APPEND_BYTES: usize = 256 << 10;
 const ROUTINE_BYTES_MAX: usize = 8 << 10;
 
 /// Number of refreshed alerts that triggers a write before the next sync, for the same reason as
-/// [`JOURNAL_APPEND_BYTES`]: each takes 0.1 µs, and half a million may arrive per second. It also
+/// `JOURNAL_APPEND_BYTES`: each takes 0.1 µs, and half a million may arrive per second. It also
 /// bounds how many replaced annotations are kept as the bases of deltas.
 pub const JOURNAL_REPETITIONS: usize = 4096;
 

@@ -50,12 +50,14 @@ pub struct Space {
     volume: Option<Volume>,
 }
 
-impl Space {
+impl Default for Space {
     /// Returns the sizes before the first checkpoint and the first measurement of the volume.
-    pub const fn new() -> Self {
+    fn default() -> Self {
         Self { journal_min: JOURNAL_BYTES, checkpoint: (0, 0), volume: None }
     }
+}
 
+impl Space {
     /// Multiplies the journal's minimum by the square of a fraction, for simulations.
     pub const fn scale(&mut self, numerator: usize, denominator: usize) {
         let unit = JOURNAL_BYTES / (denominator as u64).pow(2);

@@ -58,10 +58,7 @@ impl Site {
             Response::SilencesImported(all) => api(Http::json(200, import_results(&all))),
             Response::ReceiverTested(all) => api(receiver_test::to_response(&Ok(all))),
             Response::DryRun(report) => Http::json(200, report),
-            Response::Reloaded(None) => Http::empty(200),
-            Response::Reloaded(Some(lines)) => {
-                Http::text(200, format!("The new configuration is active. Warnings:\n{lines}\n"))
-            }
+            Response::Reloaded(warnings) => reloaded(warnings.as_deref()),
             Response::WhatIf(job) => what_if(Ok(job)),
             _ => unreachable!("every response has an arm, as the lint above checks"),
         };
@@ -89,6 +86,12 @@ const fn status(error: &RequestError) -> u16 {
         RequestError::Silence(SetError::NotFound) | RequestError::UnknownHeartbeat => 404,
         _ => 400,
     }
+}
+
+/// Returns the response to a successful reload, with the lines of its warnings.
+fn reloaded(warnings: Option<&str>) -> Http {
+    let Some(lines) = warnings else { return Http::empty(200) };
+    Http::text(200, format!("The new configuration is active. Warnings:\n{lines}\n"))
 }
 
 fn created(key: &'static str, id: &str) -> Http {
