@@ -1,7 +1,7 @@
 //! End-to-end tests: one scenario language and the drivers that run it.
 //!
-//! The same [`Scenario`](campana_sim_world::scenario::Scenario) runs in the simulator on virtual time,
-//! against both server binaries, and against the real Alertmanager (see [`drivers`]). This
+//! The same [`Scenario`](campana_sim_world::scenario::Scenario) runs in the simulator on virtual
+//! time, against both server binaries, and against the real Alertmanager (see [`drivers`]). This
 //! validates the scenarios: campana is expected to behave like Alertmanager, unless the scenario
 //! gives a reason for the difference.
 

@@ -198,7 +198,8 @@ proptest! {
         if let Ok(config) = read(text.as_bytes(), "f.yml", Mode::Fallback) {
             let nameless = config.receivers.iter().any(|receiver| receiver.name.is_empty());
             // As in Alertmanager, an empty string is not printed, so the default applies again.
-            let is_empty = campana_yaml::load(&text).unwrap().as_ref().is_some_and(has_empty_string);
+            let document = campana_yaml::load(&text).unwrap();
+            let is_empty = document.as_ref().is_some_and(has_empty_string);
             match read(config.original.as_bytes(), "f.yml", Mode::Fallback) {
                 Ok(_) if is_empty => {}
                 Ok(again) => prop_assert_eq!(again.original, config.original),

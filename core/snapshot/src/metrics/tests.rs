@@ -190,7 +190,8 @@ proptest! {
 
     #[test]
     fn every_label_value_stays_on_its_line(name in any::<String>()) {
-        let mut metrics = Metrics::new(MetricLabels { alert_names: true, ..MetricLabels::default() });
+        let labels = MetricLabels { alert_names: true, ..MetricLabels::default() };
+        let mut metrics = Metrics::new(labels);
         let lines = text(&metrics).matches('\n').count();
         metrics.record_limited(&name);
         prop_assert_eq!(text(&metrics).matches('\n').count(), lines + 3);

@@ -157,7 +157,9 @@ proptest! {
                 3 => Request::PutSilences(
                     [None, silence].map(|id| Ok(draft(id, sets.clone()))).into(),
                 ),
-                4 => Request::ExpireSilence(campana_model::silence::Id(silence.unwrap_or_default())),
+                4 => {
+                    Request::ExpireSilence(campana_model::silence::Id(silence.unwrap_or_default()))
+                }
                 5 => acknowledge(sets),
                 _ => Request::ExpireAcknowledgement(acknowledgement.unwrap_or_default()),
             };

@@ -1,4 +1,4 @@
-//! The input of a replay, derived from recorded history; see [`simulation`](campana_core::simulation).
+//! The input of a replay, derived from recorded history.
 
 use alloc::{string::String, vec::Vec};
 use core::time::Duration;

@@ -357,6 +357,8 @@ fn the_model_and_the_checker_use_nothing_from_core() {
     for (path, text) in independent.into_iter().flat_map(sources) {
         let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         for line in code {
+            // The name of this crate ends like that of a module.
+            let line = line.replace("campana_sim_world::", "crate::");
             let is_used = |name: &&String| {
                 line.contains(&format!("{name}::")) || line.trim() == format!("{name},")
             };
