@@ -1,5 +1,6 @@
 //! Outbound protocol clients: HTTP (with proxies, redirects and access tokens), SMTP and gRPC, and
-//! the egress filter that applies to all of them.
+//! the egress filter that applies to all of them. [`mod@schema`] declares the keys of their
+//! settings, and of all other sections of the configuration.
 //!
 //! This crate is independent of message content and recipients: the integrations in
 //! `campana-integrations`, the event recorder and the tracer all use it. Runtimes perform the

@@ -1,4 +1,4 @@
-//! The configuration file: parsed as written, then resolved.
+//! The configuration files, flags and access rules.
 //!
 //! [`load()`] reads Alertmanager's file format in two phases. The first ([`raw`]) parses each
 //! section separately and records source locations; the second resolves names across sections and

@@ -1,5 +1,5 @@
-//! Immutable snapshots of the node's state, and the queries that run on them outside the event
-//! loop.
+//! Immutable snapshots of an engine's state, the queries and metrics that are computed from them
+//! outside the event loop, and the requests to an engine.
 //!
 //! This crate is an internal part of `campana-core`, which has the stable API.
 
