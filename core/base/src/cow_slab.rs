@@ -80,6 +80,7 @@ impl<T: Clone> Slab<T> {
     }
 
     /// Returns a mutable reference to a value. Clones its chunk if a snapshot shares it.
+    #[inline]
     pub fn get_mut(&mut self, index: u32) -> Option<&mut T> {
         let index = index as usize;
         let chunk = self.chunks.get_mut(index / CHUNK)?;

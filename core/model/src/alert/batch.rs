@@ -147,6 +147,7 @@ impl AlertBatch {
         self.posted.iter().map(key)
     }
 
+    #[inline]
     fn fingerprint(&self, posted: &Posted) -> Fingerprint {
         let compute = || Fingerprint(fnv1a(slice(&self.bytes, &posted.labels)));
         posted.fingerprint.unwrap_or_else(compute)
@@ -199,6 +200,7 @@ impl AlertBatch {
     }
 }
 
+#[inline]
 fn slice<'a>(bytes: &'a [u8], span: &Range<u32>) -> &'a [u8] {
     &bytes[span.start as usize..span.end as usize]
 }

@@ -182,6 +182,7 @@ impl LastPost {
 
     /// Returns the end that a post with this start shows, provided that no server ran at some time
     /// after this post.
+    #[inline]
     pub fn end_during_downtime(self, start: Timestamp, now: Timestamp) -> Option<End> {
         // A sender's clock may be ahead, so that an unchanged start is later than the post.
         (self.is_restored && start > self.at.max(self.starts_at))

@@ -310,6 +310,7 @@ impl Store {
     }
 
     /// Returns an alert.
+    #[inline]
     pub fn get(&self, id: AlertId) -> Option<&Entry> {
         self.entries.get(id.0)
     }
@@ -565,6 +566,7 @@ impl AlertTimes {
     ///
     /// # Errors
     /// The end is before the start.
+    #[inline]
     pub fn new(
         starts_at: Option<Stamp>,
         ends_at: Option<Stamp>,

@@ -396,6 +396,7 @@ impl Groups {
     }
 
     /// Returns a group.
+    #[inline]
     pub fn get(&self, id: GroupId) -> Option<&Group> {
         self.table.get(id.0)
     }
