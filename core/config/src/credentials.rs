@@ -5,7 +5,7 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 use crate::{
     Config, Origin, Warning, Web,
     access::{Permission, TokenError},
-    source::file_problem,
+    source::other_file_problem,
     web,
 };
 
@@ -55,7 +55,7 @@ impl Config {
                 rules.file, rules.location
             );
             // Without the flag, a check cannot know that the server has no passwords.
-            self.failures.extend(web_file.map(|_| Warning(file_problem(text.clone()))));
+            self.failures.extend(web_file.map(|_| Warning(other_file_problem(text.clone()))));
             self.warn_in_reload_response(text);
         }
         result
@@ -74,8 +74,31 @@ impl Config {
     }
 
     fn warn_in_reload_response(&mut self, text: String) {
-        let warning = Warning(file_problem(text));
+        let warning = Warning(other_file_problem(text));
         self.untold.push(warning.clone());
         self.warnings.push(warning);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{join_extensions, load_config, settings::Settings};
+
+    #[test]
+    fn warnings_about_access_rules_name_only_the_extensions_file() {
+        let load = |extensions: &str| {
+            let main = b"route: {receiver: a}\nreceivers: [{name: a, log_configs: [{}]}]";
+            let text = join_extensions(main, "x.yml", extensions.as_bytes());
+            load_config(&text, &Settings::default()).expect("valid")
+        };
+        let mut locked = load("access: {grants: [{users: [p], may: [post]}]}");
+        locked.load_credentials(None, |path| unreachable!("{path}")).expect("it has no tokens");
+        let mut open = load("{}");
+        open.check_rules_remain(&locked);
+        for (config, start) in [(locked, "x.yml:1:1: access: no"), (open, "x.yml:1:1: the access")]
+        {
+            let text = config.warning_text("m.yml", config.untold.last().expect("a warning"));
+            assert!(text.starts_with(start), "{text}");
+        }
     }
 }

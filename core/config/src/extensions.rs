@@ -40,7 +40,10 @@ use campana_yaml::{
 };
 
 use crate::{
-    access::Rules, documents::second_document, hold, invisible, raw, source::file_problem,
+    access::Rules,
+    documents::second_document,
+    hold, invisible, raw,
+    source::{file_problem, other_file_problem},
 };
 
 /// The settings of the extensions file. Without the file, they are the defaults.
@@ -87,8 +90,7 @@ impl Extensions {
         if let Some((index, (_, rest))) = index.zip(rest) {
             problem.path = alloc::format!("receivers[{index}]{rest}");
         }
-        let text = alloc::format!("{name}:{problem}");
-        *problem = Problem { kind: ProblemKind::InOtherFile, ..file_problem(text) };
+        *problem = other_file_problem(alloc::format!("{name}:{problem}"));
     }
 
     /// Returns the settings for a [fork](crate::Config::excerpt), which reads only `steps` of the

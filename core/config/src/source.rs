@@ -3,7 +3,7 @@
 use alloc::{borrow::Cow, string::String};
 
 use campana_base::text;
-use campana_yaml::Problem;
+use campana_yaml::{Problem, ProblemKind};
 
 /// Maximum bytes of a configuration file. A file with 20,000 routes is under 3 MB. A larger file
 /// is rejected so that a reload cannot exhaust memory, and the running configuration stays active.
@@ -31,4 +31,9 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
 /// Creates a problem that concerns the file as a whole.
 pub(super) fn file_problem(text: String) -> Problem {
     Problem::new(1, 1, String::new(), text)
+}
+
+/// Creates a problem outside the main file. Its text begins with its own file and location.
+pub(super) fn other_file_problem(text: String) -> Problem {
+    Problem { kind: ProblemKind::InOtherFile, ..file_problem(text) }
 }
