@@ -20,7 +20,7 @@ use campana_host::{
 use futures_rustls::{TlsConnector, client::TlsStream};
 use rustls::ClientConfig;
 use smol::{
-    future,
+    future::{self, FutureExt as _},
     io::{AsyncRead, AsyncWrite},
 };
 
@@ -73,8 +73,11 @@ pub(crate) async fn race(addresses: Vec<SocketAddr>) -> io::Result<Async<TcpStre
             Step::Done(result) => return result,
             Step::Wait(until) => until,
         };
+        // `poll_writable` registers anew at each poll, and discards an event from the reactor's
+        // pass in which it registered. That can repeat many times.
+        let mut waits = Vec::from_iter(race.sockets().map(Async::writable));
         let writable = poll_fn(|cx| {
-            let is_ready = race.sockets().any(|socket| socket.poll_writable(cx).is_ready());
+            let is_ready = waits.iter_mut().any(|wait| wait.poll(cx).is_ready());
             if is_ready { Poll::Ready(()) } else { Poll::Pending }
         });
         future::or(writable, async {

@@ -43,10 +43,7 @@ use self::{
     failure::{Failure, to_send_error},
     link::{Link, Tasks},
 };
-use crate::{
-    dialer::{self, Dialer, Stream},
-    wire::Socket,
-};
+use crate::dialer::{self, Dialer, Stream};
 
 /// The ALPN identifier of HTTP/2.
 const HTTP2: &[u8] = b"h2";
@@ -315,12 +312,10 @@ async fn with_deadline<T, E: From<SendError>>(
 
 async fn connect(client: &Client, plan: &ConnectionPlan, key: &Key) -> Result<Link, SendError> {
     let (host, port) = plan.dial();
-    let socket =
-        Socket::new(client.dialer.connect(host, port).await.map_err(|e| match e.kind {
-            SendErrorKind::Connection => plan.broken(&e.message),
-            _ => e,
-        })?);
-    let force_read = socket.force_read();
+    let socket = client.dialer.connect(host, port).await.map_err(|e| match e.kind {
+        SendErrorKind::Connection => plan.broken(&e.message),
+        _ => e,
+    })?;
     let mut stream: Box<dyn Stream> = Box::new(socket);
     if let Some(host) = plan.proxy_tls() {
         (stream, _) = encrypt(stream, key, host).await.map_err(|why| plan.broken(&why))?;
@@ -333,9 +328,9 @@ async fn connect(client: &Client, plan: &ConnectionPlan, key: &Key) -> Result<Li
         (stream, is_http2) = encrypt(stream, key, &plan.host).await.map_err(connection)?;
     }
     let link = if is_http2 {
-        Link::http2(stream, force_read, Tasks(client.executor)).await
+        Link::http2(stream, Tasks(client.executor)).await
     } else {
-        Link::http1(stream, force_read).await
+        Link::http1(stream).await
     };
     link.map_err(|e| to_send_error(&e))
 }

@@ -109,7 +109,7 @@ fn serve(started: Started) -> Result<(), Event> {
         .watcher
         .spawn(|input| mailbox.push(input))
         .map_err(|e| startup_failed("threads", &e))?;
-    let is_responsive = || async_io::block_on(mailbox.view()).is_some();
+    let is_responsive = || future::block_on(mailbox.view()).is_some();
     service_manager::start_watchdog(log, is_responsive)
         .map_err(|e| startup_failed("threads", &e))?;
     let stop_requested_at: &'static OnceLock<Instant> = leak(OnceLock::new());

@@ -31,8 +31,6 @@ use smol::{
     io::{AsyncRead, AsyncWrite},
 };
 
-use crate::wire::Socket;
-
 /// How long an HTTP/2 client has to close an idle connection after the server's GOAWAY.
 pub(crate) const LEAVE_NOTICE: Duration = Duration::from_secs(1);
 
@@ -262,7 +260,7 @@ impl Drop for ActiveRequest {
 /// A client socket that updates its [`Phase`] and enforces the write timeout.
 #[derive(Debug)]
 pub(crate) struct Paced {
-    stream: Socket,
+    stream: Async<TcpStream>,
     phase: Phase,
     write: Limit,
 }
@@ -270,7 +268,7 @@ pub(crate) struct Paced {
 impl Paced {
     /// Wraps a socket.
     pub(crate) fn new(stream: Async<TcpStream>, phase: Phase) -> Self {
-        Self { stream: Socket::new(stream), phase, write: Limit::default() }
+        Self { stream, phase, write: Limit::default() }
     }
 
     fn wait_to_write<T>(

@@ -18,10 +18,7 @@ use smol::{
     io::{self, AsyncReadExt as _, AsyncWriteExt as _},
 };
 
-use crate::{
-    dialer::{self, Dialer, Stream},
-    wire::Socket,
-};
+use crate::dialer::{self, Dialer, Stream};
 
 /// The read buffer size; most server replies are shorter.
 const READ_BYTES: usize = 2048;
@@ -52,7 +49,7 @@ impl Driver {
     /// Performs the session's I/O until it is done or an operation fails.
     async fn perform_io(&self, session: &mut dyn StreamProtocol) -> Result<(), SendError> {
         let (host, port) = session.place();
-        let socket = Socket::new(self.dialer.connect(host, port).await?);
+        let socket = self.dialer.connect(host, port).await?;
         let mut stream: Box<dyn Stream> = Box::new(socket);
         let mut buffer = [0; READ_BYTES];
         let mut timeout = ReadTimeout { timer: Timer::never(), fires_at: None };

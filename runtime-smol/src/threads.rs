@@ -5,14 +5,13 @@ use std::{io, thread};
 use campana_host::unwind::catch_panic;
 use smol::{Executor, future};
 
-/// The number of ticks after which a busy thread polls the reactor. By default an executor does so
-/// after 200 tasks, which can take ten milliseconds.
-const TICKS_PER_POLL: usize = 8;
-
 /// Starts the threads for I/O-bound tasks. They alternate between two executors, so that in an
 /// alert storm a client waits for one notification instead of all of them, and vice versa.
+///
+/// They leave the reactor to async-io's own thread. If they shared it, through
+/// `async_io::block_on`, that thread would wake up to ten times after each event.
 pub(crate) fn wait(cores: usize, executors: [&'static Executor<'static>; 2]) -> io::Result<()> {
-    start(cores, "campana-io", move || async_io::block_on(alternate(executors)))
+    start(cores, "campana-io", move || future::block_on(alternate(executors)))
 }
 
 /// Starts the threads for CPU-bound tasks.
@@ -31,16 +30,9 @@ fn start(cores: usize, name: &str, run: impl Fn() + Copy + Send + 'static) -> io
 }
 
 async fn alternate(executors: [&Executor<'_>; 2]) {
-    let mut ticks = 0;
     loop {
-        let has_run = executors.map(Executor::try_tick).contains(&true);
-        ticks += 1;
-        if !has_run {
+        if !executors.map(Executor::try_tick).contains(&true) {
             future::or(executors[0].tick(), executors[1].tick()).await;
-            ticks = 0;
-        } else if ticks == TICKS_PER_POLL {
-            future::yield_now().await;
-            ticks = 0;
         }
     }
 }

@@ -1,22 +1,12 @@
-//! Socket adapters that minimize system calls and buffer clearing.
-//!
-//! hyper polls a socket several times per request. A [`Socket`] remembers that it was drained, and
-//! reads again only after the reactor reports it as readable. A [`Wire`] copies data to hyper
-//! without zeroing hyper's buffer, which can be large, before each read.
+//! Adapts a stream for hyper, without zeroing hyper's buffer, which can be large, before each read.
 
 use std::{
     cell::RefCell,
     io::{self, IoSlice},
-    net::TcpStream,
     pin::Pin,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
     task::{Context, Poll, ready},
 };
 
-use async_io::Async;
 use hyper::{
     body::Bytes,
     rt::{Read, ReadBufCursor, Write},
@@ -42,95 +32,6 @@ pub(crate) fn read_with(
     BUFFER.with_borrow_mut(|buffer| {
         Pin::new(stream).poll_read(cx, buffer).map_ok(|count| take(&buffer[..count]))
     })
-}
-
-/// A TCP socket that remembers whether it was drained.
-#[derive(Debug)]
-pub(crate) struct Socket {
-    stream: Async<TcpStream>,
-    /// Whether the last read drained the socket.
-    is_empty: bool,
-    force_read: ForceRead,
-}
-
-/// A handle that forces a socket's next read to make the system call, even if it was drained.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct ForceRead(Arc<AtomicBool>);
-
-impl ForceRead {
-    /// Forces the next read.
-    pub(crate) fn arm(&self) {
-        self.0.store(true, Relaxed);
-    }
-}
-
-impl Socket {
-    /// Wraps a socket.
-    pub(crate) fn new(stream: Async<TcpStream>) -> Self {
-        Self { stream, is_empty: false, force_read: ForceRead::default() }
-    }
-
-    /// Returns the handle that forces a read.
-    pub(crate) fn force_read(&self) -> ForceRead {
-        self.force_read.clone()
-    }
-}
-
-impl AsyncRead for Socket {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buf: &mut [u8],
-    ) -> Poll<io::Result<usize>> {
-        if self.force_read.0.load(Relaxed) {
-            self.force_read.0.store(false, Relaxed);
-            self.is_empty = false;
-        }
-        loop {
-            if self.is_empty {
-                ready!(self.stream.poll_readable(cx))?;
-            }
-            match io::Read::read(&mut self.stream.get_ref(), buf) {
-                // Retry when the socket becomes readable.
-                Err(e) if e.kind() == io::ErrorKind::WouldBlock => self.is_empty = true,
-                Ok(n) => {
-                    // EOF must be returned again, and after a full buffer more data may be waiting.
-                    self.is_empty = 0 < n && n < buf.len();
-                    return Poll::Ready(Ok(n));
-                }
-                Err(e) => {
-                    self.is_empty = false;
-                    return Poll::Ready(Err(e));
-                }
-            }
-        }
-    }
-}
-
-impl AsyncWrite for Socket {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buf: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, buf)
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bufs: &[IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(cx, bufs)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
-    }
-
-    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_close(cx)
-    }
 }
 
 /// A stream for hyper.
@@ -215,50 +116,5 @@ impl<S: AsyncWrite + Unpin> Write for Wire<S> {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_close(cx)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::{future::poll_fn, io::Write as _, net::TcpListener};
-
-    use smol::io::AsyncReadExt as _;
-
-    use super::*;
-
-    #[test]
-    fn data_and_eof_are_read_after_a_short_read() {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let mut other = TcpStream::connect(listener.local_addr().expect("bound")).expect("open");
-        let (stream, _) = listener.accept().expect("it connected");
-        let mut socket = Socket::new(Async::new(stream).expect("a socket"));
-        let mut buffer = [0; 16];
-        smol::block_on(async {
-            for word in ["one", "two"] {
-                other.write_all(word.as_bytes()).expect("written");
-                let n = socket.read(&mut buffer).await.expect("read");
-                assert_eq!(&buffer[..n], word.as_bytes());
-                assert!(socket.is_empty);
-            }
-            drop(other);
-            assert_eq!(socket.read(&mut buffer).await.expect("read"), 0);
-            assert_eq!(socket.read(&mut buffer).await.expect("read"), 0);
-        });
-    }
-
-    #[test]
-    fn a_forced_read_detects_a_closed_connection() {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let other = TcpStream::connect(listener.local_addr().expect("bound")).expect("open");
-        let (stream, _) = listener.accept().expect("it connected");
-        let mut socket = Socket::new(Async::new(stream).expect("a socket"));
-        socket.is_empty = true;
-        drop(other);
-        socket.force_read().arm();
-        let mut buffer = [0; 16];
-        let read = smol::block_on(poll_fn(|cx| {
-            Poll::Ready(Pin::new(&mut socket).poll_read(cx, &mut buffer).map(Result::ok))
-        }));
-        assert_eq!(read, Poll::Ready(Some(0)));
     }
 }

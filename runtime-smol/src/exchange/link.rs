@@ -20,10 +20,7 @@ use hyper::{
 use smol::Executor;
 
 use super::normalized::{Normalized, Patience};
-use crate::{
-    dialer::Stream,
-    wire::{ForceRead, Wire},
-};
+use crate::{dialer::Stream, wire::Wire};
 
 /// Maximum size of the headers of an HTTP/2 response. An endpoint that sends more gets HTTP/1.1,
 /// where headers can be skipped.
@@ -35,7 +32,6 @@ pub(super) struct Link {
     connection: Pin<Box<dyn Future<Output = hyper::Result<()>> + Send>>,
     /// Whether the connection has ended, or was left in the middle of a response.
     is_over: bool,
-    force_read: ForceRead,
     patience: Patience,
 }
 
@@ -58,10 +54,7 @@ enum Sender {
 type SendResult = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
 
 impl Link {
-    pub(super) async fn http1(
-        stream: Box<dyn Stream>,
-        force_read: ForceRead,
-    ) -> hyper::Result<Self> {
+    pub(super) async fn http1(stream: Box<dyn Stream>) -> hyper::Result<Self> {
         let patience = Patience::default();
         let (sender, connection) = http1::Builder::new()
             // Capitalize header names as Go does, for receivers that are case-sensitive.
@@ -69,21 +62,17 @@ impl Link {
             .handshake(Normalized::new(stream, patience.clone()))
             .await?;
         let sender = Sender::Http1(sender);
-        Ok(Self { sender, connection: Box::pin(connection), is_over: false, force_read, patience })
+        Ok(Self { sender, connection: Box::pin(connection), is_over: false, patience })
     }
 
-    pub(super) async fn http2(
-        stream: Box<dyn Stream>,
-        force_read: ForceRead,
-        tasks: Tasks,
-    ) -> hyper::Result<Self> {
+    pub(super) async fn http2(stream: Box<dyn Stream>, tasks: Tasks) -> hyper::Result<Self> {
         let (sender, connection) = http2::Builder::new(tasks)
             .max_header_list_size(HTTP2_HEADER_BYTES_MAX)
             .handshake(Wire::new(stream))
             .await?;
         let sender = Sender::Http2(sender);
         let patience = Patience::default();
-        Ok(Self { sender, connection: Box::pin(connection), is_over: false, force_read, patience })
+        Ok(Self { sender, connection: Box::pin(connection), is_over: false, patience })
     }
 
     pub(super) fn is_http2(&self) -> bool {
@@ -96,7 +85,6 @@ impl Link {
 
     /// Returns whether a pooled connection can take a request.
     pub(super) async fn is_alive(&mut self) -> bool {
-        self.force_read.arm();
         poll_fn(|cx| {
             self.poll_connection(cx);
             let readiness = match &mut self.sender {

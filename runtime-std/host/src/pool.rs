@@ -139,7 +139,12 @@ impl Shared {
             let watches = waits.is_some() && !state.is_watched;
             state.is_watched |= watches;
             state.idle += 1;
-            let within = if watches { remaining } else { IDLE };
+            let within = match (watches, state.threads) {
+                (true, _) => remaining,
+                // The last thread stays, so it has no reason to wake up.
+                (false, 1) => Duration::MAX,
+                (false, _) => IDLE,
+            };
             let (next, waited) =
                 self.wake.wait_timeout(state, within).unwrap_or_else(PoisonError::into_inner);
             state = next;
