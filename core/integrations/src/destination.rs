@@ -26,8 +26,8 @@ use crate::{
 };
 
 /// The settings that select recipients within a rate limit scope, and may be templates.
-const RECIPIENT_KEYS: &str = "agent_id channel device phone_number room_id target_arn to to_party \
-    to_tag to_user topic topic_arn";
+const RECIPIENT_KEYS: &str = "agent_id channel device issue_type phone_number project room_id \
+    target_arn to to_party to_tag to_user topic topic_arn";
 
 impl Job {
     /// Identifies the endpoint that a circuit breaker may treat as one: the URL or mail server, and
@@ -70,6 +70,16 @@ impl Job {
         kind.target(&mut id);
         if let Kind::Pushover(it) = kind {
             id.rendered(&[it.user_key.expose()]);
+        }
+        if let Kind::Opsgenie(opsgenie) = kind {
+            for responder in &opsgenie.responders {
+                id.rendered(&[
+                    &responder.id,
+                    &responder.name,
+                    &responder.username,
+                    &responder.kind,
+                ]);
+            }
         }
         if let Out::Map(settings) = kind.print() {
             for (key, value) in &settings {

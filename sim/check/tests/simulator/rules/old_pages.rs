@@ -142,6 +142,25 @@ fn each_destination_gets_its_own_summary() {
 }
 
 #[test]
+fn each_opsgenie_responder_and_jira_project_gets_its_own_summary() {
+    for integration in [
+        "opsgenie_configs: [{api_url: 'http://pager/', api_key: k, \
+         responders: [{type: team, name: 'to-{{ .GroupLabels.alertname }}'}]}]",
+        "jira_configs: [{api_url: 'http://pager/', issue_type: Bug, \
+         project: 'to-{{ .GroupLabels.alertname }}'}]",
+    ] {
+        let mut test = outage(1, &config("", "").replace(PAGER, integration), &[]);
+        test.recover_at(HOUR, "pager");
+        let failed = test.fleet.world.receivers().received("pager").len();
+        test.until(3.0 * HOUR);
+        let requests = &test.fleet.world.receivers().received("pager")[failed..];
+        let bodies =
+            String::from_iter(requests.iter().map(|sent| String::from_utf8_lossy(&sent.body)));
+        assert!(bodies.contains("to-A") && bodies.contains("to-B"), "{integration}: {bodies}");
+    }
+}
+
+#[test]
 fn a_summary_that_is_too_large_is_halved_and_one_refused_alert_blocks_no_other() {
     // Only 413 names the size. The others are about the message because another one has passed.
     for status in [413, 400, 500] {
