@@ -27,7 +27,6 @@ use crate::{
     lanes::Lanes,
     log::Log,
     memory::{self, Consolidator},
-    rollback,
     storage::Writer,
     unwind::run_work,
     validate, worker,
@@ -309,11 +308,11 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             Output::Save(id, name, bytes) => {
                 let (volume, replaceable, log) =
                     (journal.volume().clone(), self.replaceable_journal, *log);
-                let retention = self.retention;
+                let (rollback, retention) = (journal.rollback().clone(), self.retention);
                 backend.spawn_disk_io(move || {
                     let result = volume.save(name, &bytes, replaceable, log);
                     if name == CHECKPOINT_FILE
-                        && let Err(err) = rollback::update(volume.directory(), &bytes, retention)
+                        && let Err(err) = rollback.update(&bytes, retention)
                     {
                         log.write(&Event::AlertmanagerFilesStale { err });
                     }

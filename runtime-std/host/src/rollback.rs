@@ -2,13 +2,18 @@
 //! no export, and merges Alertmanager's changes at the next start. These functions block.
 
 use std::{
+    collections::BTreeMap,
     fs, io,
     os::unix::fs::{MetadataExt as _, lchown},
-    path::Path,
+    path::{Path, PathBuf},
+    sync::{Mutex, PoisonError},
     time::{Duration, UNIX_EPOCH},
 };
 
-use campana_base::event::{Event, Part};
+use campana_base::{
+    event::{Event, Part},
+    hash::xxh64,
+};
 use campana_config::settings::Settings;
 use campana_core::time::Timestamp;
 use campana_storage::persist::{self, AlertmanagerFiles, LazyFile, NFLOG, Recovery, SILENCES};
@@ -49,27 +54,58 @@ pub(crate) fn merge(recovery: &mut Recovery, files: &[LazyFile], settings: &Sett
     recovery.merge(&files, *settings.data_retention());
 }
 
-/// Writes the state of a checkpoint to Alertmanager's files, if the directory has one of them.
-pub(crate) fn update(
-    directory: &Path,
-    checkpoint: &[u8],
-    retention: Duration,
-) -> Result<(), String> {
-    if ![SILENCES, NFLOG].iter().any(|name| directory.join(name).exists()) {
-        return Ok(());
+/// Keeps Alertmanager's files current while a server runs.
+#[derive(Debug)]
+pub(crate) struct Updater {
+    directory: PathBuf,
+    /// The hash of each file as the server found it at its start, or has last written it.
+    known: Mutex<BTreeMap<&'static str, u64>>,
+}
+
+impl Updater {
+    pub(crate) fn new(directory: &str) -> Self {
+        let directory = PathBuf::from(directory);
+        let hash = |name| Some((name, xxh64(&fs::read(directory.join(name)).ok()?)));
+        let known = Mutex::new([SILENCES, NFLOG].into_iter().filter_map(hash).collect());
+        Self { directory, known }
     }
-    for (_, name, _, bytes) in persist::export_checkpoint(checkpoint, retention) {
-        // An unreadable file is not replaced, because its changes have not been merged.
-        let current = read_if_present(&directory.join(name))?;
+
+    /// Writes the state of a checkpoint to the files, if the directory has one of them.
+    pub(crate) fn update(&self, checkpoint: &[u8], retention: Duration) -> Result<(), String> {
+        if ![SILENCES, NFLOG].iter().any(|name| self.directory.join(name).exists()) {
+            return Ok(());
+        }
+        let mut files = persist::export_checkpoint(checkpoint, retention).into_iter();
+        files.try_for_each(|(_, name, _, bytes)| self.replace(name, &bytes))
+    }
+
+    /// Replaces a file, unless it is unreadable or has changes that have not been merged.
+    fn replace(&self, name: &'static str, bytes: &[u8]) -> Result<(), String> {
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let path = self.directory.join(name);
+        let current = read_if_present(&path)?;
+        let is_foreign = |current: &[u8]| known.get(name) != Some(&xxh64(current));
+        if current.as_deref().is_some_and(is_foreign) {
+            return Err(format!(
+                "another process has written {}, so campana leaves it alone until its next start; \
+                 give each running server its own --storage.path",
+                path.display()
+            ));
+        }
         let original = format!("{name}{ORIGINAL}");
-        if !directory.join(&original).exists() {
-            save(directory, &original, current.as_deref().unwrap_or_default())?;
+        if !self.directory.join(&original).exists() {
+            save(&self.directory, &original, current.as_deref().unwrap_or_default())?;
         }
-        if current.as_ref() != Some(&bytes) {
-            save(directory, name, &bytes)?;
+        if current.as_deref() == Some(bytes) {
+            return Ok(());
         }
+        let result = save(&self.directory, name, bytes);
+        // The sync of the directory can fail after the file was replaced.
+        if result.is_ok() || fs::read(&path).is_ok_and(|written| written == bytes) {
+            known.insert(name, xxh64(bytes));
+        }
+        result
     }
-    Ok(())
 }
 
 /// Returns whether a file of the data directory is Alertmanager's, or a copy of one.

@@ -19,7 +19,7 @@ use campana_config::{DEMO_LABEL, settings::Settings};
 use campana_core::engine::{Engine, Input};
 use campana_storage::persist::{self, Append, Recovery, Saved, Step};
 
-use crate::{files, history, log::Log, modes, pool::Pool, recovery, volume::Monitor};
+use crate::{files, history, log::Log, modes, pool::Pool, recovery, rollback, volume::Monitor};
 
 /// The stack size of a thread that writes the journal.
 const WRITER_STACK: usize = 128 << 10;
@@ -140,6 +140,7 @@ pub struct Writer {
     threads: Pool,
     jobs: Sender<Job>,
     shared: Arc<Shared>,
+    rollback: Arc<rollback::Updater>,
 }
 
 enum Job {
@@ -182,7 +183,13 @@ impl Writer {
             volume: Arc::new(Monitor::new(directory)),
             done: Box::new(done),
         });
-        Ok(Self { threads: Pool::new("campana-journal", 2, WRITER_STACK)?, jobs: sender, shared })
+        let threads = Pool::new("campana-journal", 2, WRITER_STACK)?;
+        let rollback = Arc::new(rollback::Updater::new(directory));
+        Ok(Self { threads, jobs: sender, shared, rollback })
+    }
+
+    pub(crate) fn rollback(&self) -> &Arc<rollback::Updater> {
+        &self.rollback
     }
 
     pub(crate) fn volume(&self) -> &Arc<Monitor> {
