@@ -126,6 +126,7 @@ impl Engine {
         let known = self.state.find_posted(batch);
         let mut repeated_resolutions = Vec::new();
         let mut refired = Vec::new();
+        let mut fire_after_end = 0;
         let has_peers = self.replication.has_peers();
         for (posted, &known) in batch.iter().zip(&known) {
             let ends_at = posted.ends_at.filter(|end| !end.at.is_zero());
@@ -154,6 +155,7 @@ impl Engine {
             self.storage.note_post(now, &update);
             awaits_journal |= transition == Transition::New || self.storage.holds_up(id);
             if fires && transition != Transition::Renewed {
+                fire_after_end += u64::from(times.ends_at.at < now.wall);
                 for resolved_id in repeated_resolutions.drain(..) {
                     self.rejoin(now, resolved_id);
                 }
@@ -204,6 +206,9 @@ impl Engine {
         self.state.recycle(known);
         if !refired.is_empty() {
             self.check_refired(now, &refired);
+        }
+        if fire_after_end > 0 {
+            self.effects.log(Event::AlertsFireAfterEnd { count: fire_after_end });
         }
         Stored { errors, firing, awaits_journal }
     }
@@ -413,6 +418,13 @@ impl Engine {
         } else {
             hold::next_check(&mut self.parts(now).cx, id, &post)
         };
+        let is_held = |check: Check| matches!(check.stage, Stage::Held | Stage::Escalated(_));
+        if !is_held(post.check) && next.is_some_and(is_held) {
+            let entry = self.state.alerts().get(id).expect("a single post goes with its alert");
+            let mut alert = String::new();
+            entry.alert.labels.print_into(&mut alert);
+            self.effects.log(Event::SinglePostHeld { alert });
+        }
         let has_moved = match next {
             // A check before its time does not put it off, which would move the end at each flush.
             Some(check) if now.wall < post.check.at => self.state.hold_post(

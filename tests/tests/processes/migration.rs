@@ -126,6 +126,27 @@ fn a_start_merges_only_later_changes_and_keeps_them_through_a_crash() {
 }
 
 #[test]
+fn the_files_of_an_alertmanager_that_runs_in_the_same_directory_are_left_alone() {
+    let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
+    let directory = directory.path();
+    let [own, other] = ["data", "other"].map(|name| forgetful(&campana, directory, name));
+    // Another server and its export stand in for Alertmanager.
+    let mut alertmanager = other.start();
+    add_silence(&alertmanager);
+    assert_eq!(alertmanager.stop(), Ok(0));
+    let mut server = own.start();
+    let export = ["--storage.path=other", "--storage.export=exported"];
+    Output::of(Command::new(&campana).current_dir(directory).args(export)).success();
+    let [exported, file] = ["exported/silences", "data/silences"].map(|name| directory.join(name));
+    let theirs = fs::read(&exported).expect("exported");
+    fs::rename(exported, &file).expect("both are in one directory");
+    add_silence(&server);
+    assert_eq!(server.stop(), Ok(0));
+    assert_eq!(fs::read(file).expect("it stays"), theirs);
+    server.wait_lines(&["level=ERROR", "give each running server its own --storage.path"]);
+}
+
+#[test]
 fn a_start_while_alertmanager_has_the_port_loses_no_silence() {
     let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
     let directory = directory.path();
@@ -229,6 +250,7 @@ fn moves(campana: &Path) {
     assert_eq!(program.stop(), Ok(0));
     let mut program = launcher.start();
     program.wait_lines(&["Imported", "file=nflog entries=2"]);
+    program.wait_lines(&["Dropped stored alerts", "count=1"]);
     post(&program, "/api/v2/alerts", other.as_bytes());
     thread::sleep(Duration::from_secs(3));
     assert_eq!(sink.count(), 3, "no duplicate is sent");

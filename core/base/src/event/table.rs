@@ -163,6 +163,9 @@ events! {
     /// Alertmanager's state was imported, or its changes since campana last ran.
     Imported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Imported Alertmanager state";
+    /// Stored alerts were dropped at a start after a rollback, because they count as ended.
+    ImportEndedAlerts { count: u64 } => Warn, "nflog", "Dropped stored alerts that Alertmanager's \
+        last notifications did not list as firing; post them again if they still fire";
     /// One of Alertmanager's files is damaged or unreadable, and campana has a state of its own.
     ImportIncomplete { part: Part, err: String }
         => Warn, part.as_str(), "Reading Alertmanager's file failed; its changes may be missing";
@@ -207,6 +210,13 @@ events! {
     /// An alert was refused because too many share its name.
     AlertLimited { alertname: Arc<str>, err: String }
         => Warn, "provider", "error on set alert";
+    /// Alerts of one post have begun to fire, although their ends have passed.
+    AlertsFireAfterEnd { count: u64 } => Warn, "provider", "Alerts count as firing, because their \
+        endsAt has passed but advances with each post; check this server's clock, or have the \
+        sender keep the endsAt of a resolution fixed";
+    /// An alert that was posted once outlasts `resolve_timeout`.
+    SinglePostHeld { alert: String } => Info, "provider", "Alert was posted once and without \
+        endsAt, so it keeps firing until its last escalation step is due";
     /// Posted alerts were refused.
     AlertsInvalid { count: u64, err: String } => Debug, "api", "Failed to validate alerts";
 

@@ -13,7 +13,10 @@ use campana_base::{
     event::{Event, Part},
     time::Timestamp,
 };
-use campana_model::nflog::{Entry, Key};
+use campana_model::{
+    alert::Alert,
+    nflog::{Entry, Key},
+};
 
 use super::{
     CHECKPOINT_FILE, DataFile, LastRun, Recovery, Step, encode,
@@ -101,7 +104,12 @@ impl Recovery {
         });
         if merged > 0 {
             // The stored copies still fire, and would be sent as new alerts.
-            self.saved.alerts.retain(|alert| !ended.contains(&alert.labels.nflog_hash()));
+            let has_ended = |alert: &mut Alert| ended.contains(&alert.labels.nflog_hash());
+            let dropped = self.saved.alerts.extract_if(.., has_ended);
+            let count = dropped.filter(|alert| !alert.is_resolved(written_at)).count() as u64;
+            if count > 0 {
+                self.events.push(Event::ImportEndedAlerts { count });
+            }
         }
         self.saved.merged_after = (merged > 0).then_some(written_at);
         self.report(Part::Nflog, NFLOG, merged, damage);

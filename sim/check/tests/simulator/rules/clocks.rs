@@ -80,6 +80,7 @@ fn a_fast_clock_pages_at_the_third_post_and_resolves_with_its_sender() {
     test.post_from(690.0, "one", 0.0, 630.0);
     test.until(HOUR);
     test.assert_delivered("pager", &[(120, "+A/a"), (640, "-A/a")]);
+    assert_eq!(test.logged(0, "AlertsFireAfterEnd"), ["AlertsFireAfterEnd { count: 1 }"]);
 }
 
 #[test]

@@ -43,7 +43,7 @@ impl Test {
     }
 
     /// Returns the messages of a member's log that contain a text.
-    fn logged(&self, member: usize, text: &str) -> Vec<String> {
+    pub(super) fn logged(&self, member: usize, text: &str) -> Vec<String> {
         let events = self.fleet.world.log(self.fleet.host(member)).iter();
         events.map(|(_, event)| format!("{event:?}")).filter(|line| line.contains(text)).collect()
     }

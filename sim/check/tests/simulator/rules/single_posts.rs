@@ -35,6 +35,7 @@ fn a_single_post_fires_until_its_last_step_is_due() {
         test.assert_delivered("pager", &[(1, "+A/a"), (1261, "-A/a")]);
         test.assert_delivered("phone", &[(601, "+A/a"), (1261, "-A/a")]);
         test.assert_delivered("lead", &[(1201, "+A/a"), (1261, "-A/a")]);
+        assert_eq!(test.logged(0, "SinglePostHeld").len(), 1);
     }
 }
 
@@ -51,6 +52,7 @@ fn all_other_alerts_expire_as_in_alertmanager() {
     let resolved = Vec::from_iter(resolved.iter().map(|(at, alerts)| (*at, &**alerts)));
     assert_eq!(resolved, [(301, "-Info/a"), (301, "-WithEnd/a"), (361, "-Twice/a")]);
     test.assert_delivered("phone", &[]);
+    assert_eq!(test.logged(0, "SinglePostHeld"), [""; 0]);
 }
 
 #[test]
