@@ -1,9 +1,6 @@
 //! The output of `--help`, `--help-man` and `--version`.
 
-use alloc::{
-    format,
-    string::{String, ToString as _},
-};
+use alloc::{format, string::String};
 
 use super::{
     flags::{FEATURES, FLAGS},
@@ -27,7 +24,7 @@ pub(super) fn help(program: &str) -> String {
     let mut out = format!("usage: {program} [<flags>]\n\n\nFlags:\n");
     entry(&mut out, "  -h, --[no-]help", "Show this help.");
     for flag in FLAGS.iter().filter(|flag| !flag.hidden) {
-        entry(&mut out, &left(flag, program), &right(flag, program));
+        entry(&mut out, &left(flag, program), flag.help);
     }
     entry(&mut out, "      --[no-]version", "Show the version.");
     out.push_str("\nFeatures of --enable-feature:\n");
@@ -50,15 +47,6 @@ fn left(flag: &Flag, program: &str) -> String {
         Kind::Text | Kind::File => format!("      --{}=\"{default}\"", flag.name),
         _ => format!("      --{}={default}", flag.name),
     }
-}
-
-/// Returns the right column of a flag's help: its description.
-fn right(flag: &Flag, program: &str) -> String {
-    let mut help = flag.help.to_string();
-    if flag.name == "config.file" && !is_alertmanager(program) {
-        help.push_str(" Without this flag, a built-in configuration logs every notification.");
-    }
-    help
 }
 
 /// Appends one row of two columns, the right one wrapped.
@@ -127,7 +115,7 @@ pub(super) fn man_page(program: &str) -> String {
     );
     option(&mut out, "-h, --help", "Show a short help.");
     for flag in FLAGS.iter().filter(|flag| !flag.hidden) {
-        option(&mut out, left(flag, program).trim_start(), &right(flag, program));
+        option(&mut out, left(flag, program).trim_start(), flag.help);
     }
     option(&mut out, "--version", "Show the version.");
     out.push_str(".SH FEATURES\nThe values of \\-\\-enable\\-feature.\n");

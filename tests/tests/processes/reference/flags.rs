@@ -17,8 +17,7 @@ The command-line flags of `campana` and `campana-std`. `campanactl --help` lists
 - A boolean flag takes no value. The prefix `no-` turns it off: `--no-storage.journal`.
 - Durations are written like `1h30m`, `5d` or `1w`.
 - An argument `@FILE` is replaced with the lines of that file.
-- Without `--config.file`, a built-in configuration writes every notification to the log. If the binary is invoked as
-  `alertmanager`, the default is `alertmanager.yml`.
+- If the binary is invoked as `alertmanager`, it does not start without a configuration file.
 ";
 
 const OLDER_VERSIONS: &str = "\
