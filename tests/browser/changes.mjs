@@ -79,7 +79,6 @@ async function takeShift(page, url, nth = 0) {
   await page.goto(`${url}/on-call`);
   await page.getByText("Take this shift").nth(nth).click();
   await page.waitForSelector("#take");
-  await page.waitForLoadState();
 }
 
 // These tests also run without JavaScript.
@@ -269,7 +268,6 @@ export const changes = {
     await page.clock.install();
     await page.click("text=Edit");
     await page.waitForSelector("#silence");
-    await page.waitForLoadState();
     await page.clock.fastForward(5 * MINUTE);
     await page.click("text=2 hours");
     await page.click("#send");

@@ -92,7 +92,6 @@ export const flows = {
     await page.fill("#filter", "down cluster=us-east older than 1m");
     await page.keyboard.press("Enter");
     await page.locator(".chip:has-text('@age>1m')").waitFor();
-    await page.waitForLoadState();
     assert.equal(await page.locator("#search .chip").count(), 2);
     assert.equal(await page.inputValue("#filter"), "down");
     assert.ok((await names(page)).includes("NodeDown"));

@@ -190,7 +190,6 @@ export const freshness = {
     await page.click("a.escalate");
     await page.click("#escalate button.main");
     await see(page, "You escalated 1 alert.");
-    await page.waitForLoadState();
     resume();
     await see(page, "not reached");
   }),

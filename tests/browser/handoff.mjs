@@ -2,12 +2,12 @@
 // phone width. It is started like incident.mjs.
 
 import { text } from "node:stream/consumers";
-import { assert, LOOKS, launch } from "./lib.mjs";
+import { assert, LOOKS, launch, newPage } from "./lib.mjs";
 
 const [chromium, url] = process.argv.slice(2);
 const { browser, close } = await launch(chromium);
 try {
-  const page = await (await browser.newContext(LOOKS.narrow)).newPage();
+  const page = await newPage(await browser.newContext(LOOKS.narrow));
   console.log("ready");
   await text(process.stdin);
   await page.goto(`${url}/on-call`);

@@ -8,7 +8,6 @@ import { assert, LOOKS, launch, open, see } from "./lib.mjs";
 
 async function tabTo(page, selector) {
   await page.waitForSelector(selector);
-  await page.waitForLoadState();
   for (let presses = 0; !(await page.locator(`${selector}:focus`).count()); presses += 1) {
     assert.ok(presses < 60, `Tab reaches ${selector}`);
     await page.keyboard.press("Tab");

@@ -51,6 +51,31 @@ export async function launch(executablePath) {
   return { browser, close };
 }
 
+// Makes methods of a page or of locators return only when their page has loaded.
+function awaitLoad(target, methods, pageOf) {
+  for (const name of methods) {
+    const method = target[name];
+    target[name] = async function (...args) {
+      const result = await method.apply(this, args);
+      await pageOf(this).waitForLoadState();
+      return result;
+    };
+  }
+}
+let locatorsAwaitLoad = false;
+
+// Opens a tab whose clicks, key presses on elements and waits end on a loaded page, as `goto` does. Playwright returns
+// from them as soon as the next document or the awaited element exists. That can be before the rest is parsed, and
+// before the scripts have set up the page at DOMContentLoaded.
+export async function newPage(context) {
+  const page = await context.newPage();
+  awaitLoad(page, ["click", "press", "waitForSelector", "waitForFunction"], () => page);
+  if (!locatorsAwaitLoad)
+    awaitLoad(Object.getPrototypeOf(page.locator("html")), ["click", "press", "waitFor"], (it) => it.page());
+  locatorsAwaitLoad = true;
+  return page;
+}
+
 // Opens a tab in the variant under test. It records script errors, console errors (including
 // content security policy violations), failed requests and error responses. `allow` lists those
 // that a test expects.
@@ -69,7 +94,7 @@ export async function open({ browser, look }, options = {}) {
       /* about:blank */
     }
   }, entries);
-  const page = await context.newPage();
+  const page = await newPage(context);
   if (look.javaScriptEnabled === false) page.twin = () => twin(browser, look, context, page);
   const errors = [];
   const note = (text) => {

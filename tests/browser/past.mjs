@@ -12,7 +12,6 @@ export const past = {
     await page.goto(url + "/history");
     const lane = (name) => page.locator(`li.lane:has(.name:has-text("${name}"))`);
     await lane("LinkFlapping").waitFor();
-    await page.waitForLoadState();
     assert.ok((await lane("NodeDown").locator("use.m").count()) >= 1, "a mark for each notification");
     await lane("BackupMissing").locator("rect.hush").first().waitFor({ state: "attached" });
     assert.match(await text(page, ".sums"), /Notifications/);
@@ -22,12 +21,10 @@ export const past = {
     // The legend links to the notifications of one receiver.
     await page.click(".key a:has-text('platform')");
     await page.locator(".chip:has-text('platform')").waitFor();
-    await page.waitForLoadState();
     assert.equal(await lane("HighLatency").count(), 0);
     await page.fill("#filter", "flapping cluster=us-east");
     await page.keyboard.press("Enter");
     await page.locator(".chip:has-text('us-east')").waitFor();
-    await page.waitForLoadState();
     assert.equal(await page.locator("li.lane").count(), 1);
     await page.click(".range a:text-is('Last night')");
     await page.locator(".range a[aria-current]:text-is('Last night')").waitFor();
@@ -47,7 +44,6 @@ export const past = {
     await page.goto(`${url}/history?from=2025-07-01T12:00&to=2025-12-01T12:00`, { waitUntil: "commit" });
     for (const at of ["2025-07-01T11:00", "2025-12-01T12:00"])
       await page.waitForSelector(`main time[datetime^='${at}']`);
-    await page.waitForLoadState();
     await page.click(".range summary");
     assert.equal(await page.inputValue("#from"), "2025-07-01T12:00");
     await page.fill("#to", "2025-06-01T12:00");
@@ -111,7 +107,6 @@ export const past = {
     const { page, close } = await open(browser, { memory: { refresh: "1" } });
     await page.goto(clustered + "/status");
     await page.locator("#members h2 span:text-is('in sync')").waitFor();
-    await page.waitForLoadState();
     assert.equal(await page.locator("#members tbody tr").count(), 2);
     assert.equal(await page.locator("#members tbody tr:has-text('this instance')").count(), 1);
     await inspect(page);

@@ -126,7 +126,6 @@ export const responder = {
     assert.deepEqual([await listed("acknowledged"), await listed("unacknowledged")], [1, 0]);
     await page.goto(link);
     await page.getByRole("link", { name: `Escalate to ${next}` }).click();
-    await page.waitForLoadState();
     await page.fill("#comment", "<b>help</b>");
     await tap(`Escalate now to ${next} (backup)`);
     await see(page, "“<b>help</b>”");
@@ -201,7 +200,6 @@ export const scriptedResponder = {
     await page.goto(kubernetes + "/");
     await page.getByRole("button", { name: "Mine" }).click();
     await page.locator(`.chip:has-text('${next}')`).waitFor();
-    await page.waitForLoadState();
     assert.equal(await page.locator("li.row").count(), 2);
     await close();
   },
