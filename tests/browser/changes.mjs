@@ -347,7 +347,8 @@ export const changes = {
       await expireSilence(url, (await save())[0].id);
       await page.goBack();
       await page.click("#send");
-      assert.match(await text(page, "#notice span, #problem:has-text('Submit again')"), /has ended or changed/);
+      const outcome = "#notice span:not(:has-text('Waiting for the server')), #problem:has-text('Submit again')";
+      assert.match(await text(page, outcome), /has ended or changed/);
       assert.deepEqual(await silences(), []);
       await page.goto(`${url}/silences/${(await save())[0].id}/edit`);
       for (const label of ["1 hour", "1 week", "1 hour"]) {

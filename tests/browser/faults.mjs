@@ -1,6 +1,6 @@
 // Failures: the web UI reports each one and keeps the user's input.
 
-import { assert, inspect, open, see, text, until } from "./lib.mjs";
+import { assert, inspect, leads, open, see, text, until } from "./lib.mjs";
 import { expireSilence, postSilence } from "./seed.mjs";
 
 const EXPECTED = [/Failed to load resource/, /login\.example/, /icon\.svg/, /answer: [45]\d\d/, /net::ERR_/];
@@ -133,7 +133,7 @@ export const faults = {
     await until(page, () => document.querySelector("#filter")?.getAttribute("aria-invalid") === "true");
     assert.ok((await text(page, ".complaint:not(:empty)")).length > 5);
     await inspect(page);
-    await page.keyboard.press("Enter");
+    await leads(page, () => page.keyboard.press("Enter"));
     await see(page, "is not a valid matcher");
     assert.equal(await page.inputValue("#filter"), 'instance=~"("');
     await page.goto(url + "/silences/new");

@@ -125,7 +125,8 @@ export const flows = {
     await page.goto(url + "/");
     await page.focus("#filter");
     await page.keyboard.type("sev");
-    await page.getByRole("option", { name: "severity=", exact: true }).waitFor();
+    // The suggestions for the first letters can arrive before, with other labels at the top.
+    await page.getByRole("option", { name: "severity=", exact: true }).and(page.locator(":first-child")).waitFor();
     assert.equal(await page.getAttribute("#filter", "aria-expanded"), "true");
     await inspect(page);
     await page.keyboard.press("ArrowDown");
@@ -443,7 +444,9 @@ export const flows = {
 
   "settings persist, and times follow the time zone": async ({ browser, url, fingerprint }) => {
     const { page, close } = await open(browser, { timezoneId: "Asia/Kolkata" });
-    await page.goto(`${url}/alerts/${fingerprint}`);
+    // The first visit reloads the page, once the server can know the zone.
+    await page.goto(`${url}/alerts/${fingerprint}`, { waitUntil: "commit" });
+    await page.waitForSelector("html[data-offset='330']");
     const time = page.locator(".verdict time");
     const [at, shown] = [await time.getAttribute("datetime"), await time.innerText()];
     const kolkata = new Date(new Date(at).getTime() + 5.5 * 3600e3).toISOString().slice(11, 16);

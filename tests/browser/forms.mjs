@@ -230,7 +230,7 @@ export const scriptedForms = {
     await page.press("[data-leave]:focus", "Enter");
     await page.locator("[data-take]:focus").waitFor();
     await page.locator("#back").press("i");
-    await see(page, "Acknowledged. ");
+    await see(page, "Acknowledged. Repeats");
     await page.locator("#back:focus").waitFor();
     await close();
   },
@@ -249,7 +249,7 @@ export const scriptedForms = {
     await page.keyboard.type("jgi");
     assert.equal(await page.locator("dialog").count(), 0);
     await page.keyboard.type("iann\n");
-    await see(page, "Acknowledged. ");
+    await see(page, "Acknowledged. Repeats");
     await page.click("#notice >> text=Undo");
     await see(page, "Undone.");
     await page.click("li.do >> text=Silence…");

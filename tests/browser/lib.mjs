@@ -189,6 +189,11 @@ export async function screenshot(page, name, fullPage = true) {
 // Waits until a function evaluated in the page returns true.
 export const until = (page, test, argument) => page.waitForFunction(test, argument);
 
+// Performs an action, and waits for the resulting page to load. The keyboard does not wait for a navigation.
+export async function leads(page, act) {
+  await Promise.all([page.waitForEvent("load"), act()]);
+}
+
 // Waits until a text is visible.
 export const see = (page, text) => page.getByText(text).first().waitFor();
 

@@ -114,6 +114,7 @@ export const looks = {
     await see(page, "Silenced for one hour.");
     await see(page, "so no notifications are sent");
     await page.click("#notice >> text=Undo");
+    await see(page, "Undone.");
     await page.goto(at);
     await page.click("[data-alert]:has-text('right to left') a");
     await see(page, "日本語");

@@ -1,14 +1,9 @@
 // User flows without JavaScript. Links and forms do everything except create and expire silences.
 
-import { assert, inspect, open, see } from "./lib.mjs";
+import { assert, inspect, leads, open, see } from "./lib.mjs";
 import { lookAt } from "./looks.mjs";
 import { CHANGED } from "./past.mjs";
 import { postAlerts } from "./seed.mjs";
-
-// Performs an action, and waits for the resulting page to load.
-async function leads(page, act) {
-  await Promise.all([page.waitForEvent("load"), act()]);
-}
 
 export const noscript = {
   "every page is readable without JavaScript": async (world) => {

@@ -1,6 +1,6 @@
 // The history, what-if and status pages.
 
-import { assert, inspect, open, see, text, until } from "./lib.mjs";
+import { assert, inspect, leads, open, see, text, until } from "./lib.mjs";
 
 const encode = encodeURIComponent;
 // The server's extensions are kept, so the receivers of its escalation must exist.
@@ -58,7 +58,7 @@ export const past = {
     await page.goto(url + "/what-if");
     await page.fill("#config", "route: {}");
     await page.click("#what-if .main");
-    await see(page, "receiver");
+    await page.locator("#problem:has-text('receiver')").waitFor();
     assert.equal(await page.inputValue("#config"), "route: {}", "what was typed stays");
     await inspect(page);
     await page.setInputFiles("#file", { name: "new.yml", mimeType: "text/yaml", buffer: Buffer.from(CHANGED) });
@@ -88,7 +88,7 @@ export const past = {
     for (const typed of ['team="db", severity="warning"', "team=db severity=warning"]) {
       await page.fill("#labels", typed);
       await page.keyboard.press("Escape");
-      await page.keyboard.press("Enter");
+      await leads(page, () => page.keyboard.press("Enter"));
       await see(page, "database-night is muted now by always.");
       assert.equal(await page.locator(".tree .hit").count(), 1);
     }

@@ -12,7 +12,7 @@ import { faults } from "./faults.mjs";
 import { flows } from "./flows.mjs";
 import { forms, scriptedForms } from "./forms.mjs";
 import { freshness } from "./freshness.mjs";
-import { seedKubernetes } from "./kubernetes.mjs";
+import { seedKubernetes, untilRecorded } from "./kubernetes.mjs";
 import { LOOKS, launch } from "./lib.mjs";
 import { looks } from "./looks.mjs";
 import { noscript } from "./noscript.mjs";
@@ -77,6 +77,8 @@ async function play({ name, binary, look, flows: hasFlows, url, prefixed, big, s
   await shared(big, () => bulk(big));
   if (hasFlows) await shared(kubernetes, () => seedKubernetes(kubernetes));
   if (hasFlows) await shared(storm, () => seedStorm(storm));
+  // Most pages do not refresh in the tests, so history must have the seeded alerts before the first test.
+  for (const server of [url, prefixed]) await untilRecorded(server, "kind=notification&filter=alertname=NodeDown");
   const [{ fingerprint }] = await (
     await fetch(`${url}/api/v2/alerts?filter=alertname="DiskWillFill"&filter=severity="critical"`)
   ).json();
