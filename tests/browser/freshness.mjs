@@ -20,6 +20,8 @@ function files(port) {
       { name: "nobody" },
     ],
   };
+  // No shift ends while a test runs.
+  const from = `${new Date(Date.now() - 2 * 86400e3).toISOString().slice(0, 10)}T09:00`;
   const extensions = {
     people: [{ name: "ann", via: { push: "ann-push" } }],
     schedules: [
@@ -27,7 +29,7 @@ function files(port) {
         name: "db",
         location: "UTC",
         fallback: "team",
-        rotations: [{ from: "2024-01-01T09:00", every: "1w", people: ["ann"] }],
+        rotations: [{ from, every: "1w", people: ["ann"] }],
       },
     ],
     receivers: [

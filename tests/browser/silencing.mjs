@@ -75,7 +75,8 @@ export const silencing = {
   },
 
   "the end time is set by a preset, a duration or the date fields": async ({ browser, url }) => {
-    const { page, close } = await open(browser, { timezoneId: "Europe/Berlin", memory: { defaultCreator: "olga" } });
+    // UTC+1 all year. With summer time, the fields would be ambiguous in the hour that repeats.
+    const { page, close } = await open(browser, { timezoneId: "Africa/Lagos", memory: { defaultCreator: "olga" } });
     await page.goto(`${url}/silences/new?filter=${encode('alertname="Terse"')}`);
     assert.equal(await span(page), 2 * HOUR);
     await page.click("text=until 09:00");
