@@ -246,6 +246,34 @@ export const freshness = {
     { allow: [/400/], timezoneId: "Asia/Tokyo" },
   ),
 
+  "a form that was sent before its page had loaded stays in its time zone when it is refused": scene(
+    async ({ page, url }) => {
+      await page.goto(`${url}/on-call`);
+      await page.getByText("Take this shift").nth(0).click();
+      // The zone as it is served.
+      await page.locator("[name=zone]").evaluate((field) => field.setAttribute("value", "UTC"));
+      await page.fill("#end", "2020-01-01T10:00");
+      await page.click("button[value=ann]");
+      await page.waitForSelector("#refused");
+      assert.deepEqual([await page.inputValue("[name=zone]"), await text(page, "[data-zone]")], ["UTC", "UTC"]);
+    },
+    { allow: [/400/], timezoneId: "Asia/Tokyo" },
+  ),
+
+  "an edit saves what was typed before its page had loaded": scene(async ({ page, url, api }) => {
+    const id = await postSilence(url, [["alertname", "Early"]]);
+    await page.addInitScript(() =>
+      document.addEventListener("readystatechange", () => {
+        const comment = document.querySelector("textarea#comment");
+        if (comment && document.readyState === "interactive") comment.value = "typed early";
+      }),
+    );
+    await page.goto(`${url}/silences/${id}/edit`);
+    await page.click("#send");
+    await see(page, "Silence saved.");
+    assert.equal(JSON.parse(await api(`silence/${id}`)).comment, "typed early");
+  }),
+
   "the silence form says that its alerts or its silence have changed": scene(async ({ page, url, api, fire }) => {
     await fire("Shared", { host: "a" });
     const id = await postSilence(url, [["alertname", "Shared"]]);

@@ -81,9 +81,9 @@ function dressTake(form) {
   if (!one("#refused")) {
     start.value = toField(new Date(shiftStart.value));
     end.value = toField(new Date(shiftEnd.value));
+    form.elements.zone.value = zone;
+    for (const label of every("[data-zone]", form)) label.textContent = zone;
   }
-  form.elements.zone.value = zone;
-  for (const label of every("[data-zone]", form)) label.textContent = zone;
   dressAuthor(form);
 }
 

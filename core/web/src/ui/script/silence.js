@@ -42,6 +42,12 @@ function openDraft(form) {
     return { ...Object.fromEntries(groups), matchers: matcherQuery(form) };
   };
   const loaded = read();
+  // The user may have typed before the end of the page arrived. The copy normalizes line breaks as the field does.
+  for (const name of ["comment", "creator", "annotations"]) {
+    const copy = form.elements[name].cloneNode();
+    copy.value = form.elements[name].defaultValue;
+    loaded[name] = [[name, copy.value]];
+  }
   const changes = () =>
     Object.fromEntries(
       Object.entries(read()).filter(([key, now]) => JSON.stringify(now) !== JSON.stringify(loaded[key])),
