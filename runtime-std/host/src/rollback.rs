@@ -84,11 +84,12 @@ impl Updater {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let path = self.directory.join(name);
         let current = read_if_present(&path)?;
-        let is_foreign = |current: &[u8]| known.get(name) != Some(&xxh64(current));
+        // A new file is an export that prepares a rollback, and is kept as the original.
+        let is_foreign = |current: &[u8]| known.get(name).is_some_and(|own| *own != xxh64(current));
         if current.as_deref().is_some_and(is_foreign) {
             return Err(format!(
-                "another process has written {}, so campana leaves it alone until its next start; \
-                 give each running server its own --storage.path",
+                "another process has written {}, so campana no longer updates it; give each \
+                 running server its own --storage.path, and export to another directory",
                 path.display()
             ));
         }
@@ -96,10 +97,8 @@ impl Updater {
         if !self.directory.join(&original).exists() {
             save(&self.directory, &original, current.as_deref().unwrap_or_default())?;
         }
-        if current.as_deref() == Some(bytes) {
-            return Ok(());
-        }
-        let result = save(&self.directory, name, bytes);
+        let is_current = current.as_deref() == Some(bytes);
+        let result = if is_current { Ok(()) } else { save(&self.directory, name, bytes) };
         // The sync of the directory can fail after the file was replaced.
         if result.is_ok() || fs::read(&path).is_ok_and(|written| written == bytes) {
             known.insert(name, xxh64(bytes));

@@ -76,11 +76,16 @@ fn the_rollback_of_a_member_and_a_second_migration_lose_and_revive_no_silence() 
     assert_eq!(ids(&start(&campana, 0)), expected);
 }
 
-/// Returns a launcher for the directory `name`, whose expired silences are forgotten after 2 s.
-fn forgetful(executable: &Path, directory: &Path, name: &str) -> Launcher {
+/// Returns a launcher for the directory `name`.
+fn plain(executable: &Path, directory: &Path, name: &str) -> Launcher {
     Launcher::new(executable, directory)
         .config("{route: {receiver: r}, receivers: [{name: r}]}")
         .path("--storage.path", &directory.join(name))
+}
+
+/// Like [`plain`], but expired silences are forgotten after 2 s.
+fn forgetful(executable: &Path, directory: &Path, name: &str) -> Launcher {
+    plain(executable, directory, name)
         .flags(["--data.retention=2s", "--data.maintenance-interval=1s"])
 }
 
@@ -129,11 +134,13 @@ fn a_start_merges_only_later_changes_and_keeps_them_through_a_crash() {
 fn the_files_of_an_alertmanager_that_runs_in_the_same_directory_are_left_alone() {
     let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
     let directory = directory.path();
-    let [own, other] = ["data", "other"].map(|name| forgetful(&campana, directory, name));
+    let [own, other] = ["data", "other"].map(|name| plain(&campana, directory, name));
     // Another server and its export stand in for Alertmanager.
     let mut alertmanager = other.start();
     add_silence(&alertmanager);
     assert_eq!(alertmanager.stop(), Ok(0));
+    fs::create_dir(directory.join("data")).expect("it is new");
+    fs::write(directory.join("data/silences"), "").expect("writable");
     let mut server = own.start();
     let export = ["--storage.path=other", "--storage.export=exported"];
     Output::of(Command::new(&campana).current_dir(directory).args(export)).success();
@@ -144,6 +151,18 @@ fn the_files_of_an_alertmanager_that_runs_in_the_same_directory_are_left_alone()
     assert_eq!(server.stop(), Ok(0));
     assert_eq!(fs::read(file).expect("it stays"), theirs);
     server.wait_lines(&["level=ERROR", "give each running server its own --storage.path"]);
+}
+
+#[test]
+fn a_running_server_keeps_a_first_export_into_its_directory_current() {
+    let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
+    let mut server = plain(&campana, directory.path(), "data").start();
+    let export = ["--storage.path=data", "--storage.export=data"];
+    Output::of(Command::new(&campana).current_dir(&directory).args(export)).success();
+    let later = add_silence(&server);
+    assert_eq!(server.stop(), Ok(0));
+    let file = fs::read(directory.path().join("data/silences")).expect("exported");
+    assert!(String::from_utf8_lossy(&file).contains(&later));
 }
 
 #[test]
