@@ -50,7 +50,13 @@ fn the_rollback_of_a_member_and_a_second_migration_lose_and_revive_no_silence() 
             .flags([format!("--cluster.peer={}", addresses[0])])
             .start()
     };
-    let mut member = start(&tool("alertmanager"), 0);
+    let start_alertmanager = || {
+        let member = start(&tool("alertmanager"), 0);
+        // It serves requests before it catches SIGTERM. The loop that reloads begins after that.
+        post(&member, "/-/reload", b"");
+        member
+    };
+    let mut member = start_alertmanager();
     let old = add_silence(&member);
     assert_eq!(member.stop(), Ok(0));
 
@@ -66,7 +72,7 @@ fn the_rollback_of_a_member_and_a_second_migration_lose_and_revive_no_silence() 
     let mut expected = BTreeSet::from([add_silence(&member)]);
     assert_eq!(member.stop(), Ok(0));
 
-    let mut member = start(&tool("alertmanager"), 0);
+    let mut member = start_alertmanager();
     expected.insert(add_silence(&member));
     wait("the peer has Alertmanager's state", || ids(&peer).is_superset(&expected));
     assert_eq!((&ids(&member), &ids(&peer)), (&expected, &expected));
