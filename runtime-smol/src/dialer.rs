@@ -73,7 +73,7 @@ pub(crate) async fn race(addresses: Vec<SocketAddr>) -> io::Result<Async<TcpStre
             Step::Done(result) => return result,
             Step::Wait(until) => until,
         };
-        // `poll_writable` registers anew at each poll, and discards an event from the reactor's
+        // `poll_writable` registers again at each poll, and discards an event from the reactor's
         // pass in which it registered. That can repeat many times.
         let mut waits = Vec::from_iter(race.sockets().map(Async::writable));
         let writable = poll_fn(|cx| {
