@@ -25,6 +25,10 @@ use super::{
     journal::file_name,
 };
 
+/// The rollback duration after which Alertmanager is in charge of the alerts. By then, Prometheus has
+/// sent it every firing alert. A shorter gap between the files' times can come from a slow copy.
+const TAKEOVER: Duration = Duration::from_mins(15);
+
 /// Alertmanager's files in a data directory that also has campana's state.
 #[derive(Debug)]
 pub struct AlertmanagerFiles {
@@ -34,9 +38,19 @@ pub struct AlertmanagerFiles {
     pub nflog: Vec<u8>,
     /// When `silences` was modified, if campana has been keeping it up to date.
     pub maintained_silences_modified: Option<Timestamp>,
+    /// When `nflog` was modified, if it could be read.
+    pub nflog_modified: Option<Timestamp>,
     /// When campana's own files were modified. A copy changes that time, so the time that the
     /// state itself records takes precedence.
     pub state_modified: Timestamp,
+}
+
+impl AlertmanagerFiles {
+    /// Returns how long after campana's last write a file was modified. A copy of the directory
+    /// changes the times of all files alike.
+    fn delay(&self, modified: Timestamp, written_at: Timestamp) -> Duration {
+        modified.since(written_at.max(self.state_modified))
+    }
 }
 
 impl Recovery {
@@ -52,7 +66,7 @@ impl Recovery {
             None => files.state_modified,
         };
         let changes = self.merge_silences(files, written_at, retention)
-            + self.merge_nflog(&files.nflog, written_at);
+            + self.merge_nflog(files, written_at, retention);
         if changes == 0 {
             return;
         }
@@ -80,9 +94,7 @@ impl Recovery {
         let own = &mut self.saved.silences;
         let count = own.len();
         // Alertmanager has run for long enough to forget a silence that was expired there.
-        // A copy of the directory changes the times of all files alike.
-        let left_at = written_at.max(files.state_modified);
-        let may_forget = |modified: Timestamp| modified.since(left_at) >= retention;
+        let may_forget = |modified| files.delay(modified, written_at) >= retention;
         if damage.is_none() && files.maintained_silences_modified.is_some_and(may_forget) {
             let known = BTreeSet::from_iter(theirs.iter().map(|silence| &silence.id));
             own.retain(|silence| known.contains(&silence.id));
@@ -95,14 +107,26 @@ impl Recovery {
         forgotten + merged
     }
 
-    /// Returns the number of changed entries.
-    fn merge_nflog(&mut self, bytes: &[u8], written_at: Timestamp) -> usize {
-        let (theirs, damage) = import::entries(bytes);
-        let ended = ended_alerts(&self.saved.nflog, &theirs, written_at);
+    /// Returns the number of changed entries and dropped alerts.
+    fn merge_nflog(
+        &mut self,
+        files: &AlertmanagerFiles,
+        written_at: Timestamp,
+        retention: Duration,
+    ) -> usize {
+        let (theirs, damage) = import::entries(&files.nflog);
+        let has_taken_over = damage.is_none() && self.is_taken_over(files, written_at, retention);
+        let ended = if has_taken_over {
+            unlisted_alerts(&self.saved.alerts, &theirs)
+        } else {
+            ended_alerts(&self.saved.nflog, &theirs, written_at)
+        };
         let merged = merge_newer(&mut self.saved.nflog, theirs, written_at, |(key, entry)| {
             (key.clone(), entry.timestamp)
         });
-        if merged > 0 {
+        let stored = self.saved.alerts.len();
+        if merged > 0 || has_taken_over {
+            self.saved.merged_after = Some(written_at);
             // The stored copies still fire, and would be sent as new alerts.
             let has_ended = |alert: &mut Alert| ended.contains(&alert.labels.nflog_hash());
             let dropped = self.saved.alerts.extract_if(.., has_ended);
@@ -111,9 +135,24 @@ impl Recovery {
                 self.events.push(Event::ImportEndedAlerts { count });
             }
         }
-        self.saved.merged_after = (merged > 0).then_some(written_at);
         self.report(Part::Nflog, NFLOG, merged, damage);
-        merged
+        merged + stored - self.saved.alerts.len()
+    }
+
+    /// Returns whether Alertmanager has been in charge of the alerts. It may then have forgotten
+    /// their resolutions, because its entries expire after twice the `repeat_interval`.
+    fn is_taken_over(
+        &self,
+        files: &AlertmanagerFiles,
+        written_at: Timestamp,
+        retention: Duration,
+    ) -> bool {
+        let is_own_export = || {
+            let [_silences, (.., nflog)] = import::export(&self.saved, retention);
+            nflog == files.nflog
+        };
+        let is_late = |modified| files.delay(modified, written_at) >= TAKEOVER;
+        files.nflog_modified.is_some_and(is_late) && !is_own_export()
     }
 
     /// Logs the result. Damage does not prevent the start, because campana has a state of its own.
@@ -139,6 +178,13 @@ fn ended_alerts(own: &[(Key, Entry)], theirs: &[(Key, Entry)], after: Timestamp)
         ended.remove(hash);
     }
     ended
+}
+
+/// Returns the hashes of the alerts that no entry lists as firing.
+fn unlisted_alerts(alerts: &[Alert], entries: &[(Key, Entry)]) -> BTreeSet<u64> {
+    let listed = BTreeSet::from_iter(entries.iter().flat_map(|(_, entry)| &*entry.firing));
+    let hashes = alerts.iter().map(|alert| alert.labels.nflog_hash());
+    hashes.filter(|hash| !listed.contains(hash)).collect()
 }
 
 /// Takes the items that were updated after a time and after their own version, and counts them.
