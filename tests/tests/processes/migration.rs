@@ -211,12 +211,13 @@ fn a_silence_that_alertmanager_has_expired_and_forgotten_stays_away() {
 }
 
 #[test]
-fn after_a_long_rollback_only_the_alerts_that_alertmanager_lists_remain() {
+fn a_long_rollback_drops_only_the_notified_alerts_whose_entries_have_expired() {
     let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
     let (directory, sink) = (directory.path(), Sink::open().expect("a free port"));
     let config = format!(
-        "route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, \
-         routes: [{{matchers: [alertname=Waiting], group_wait: 1h}}]}}\n\
+        "route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, repeat_interval: 5m, \
+         routes: [{{matchers: [alertname=Waiting], group_wait: 1h, repeat_interval: 4h}}, \
+         {{matchers: [alertname=Unexpired], repeat_interval: 4h}}]}}\n\
          receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}]\n",
         sink.url()
     );
@@ -244,15 +245,17 @@ fn after_a_long_rollback_only_the_alerts_that_alertmanager_lists_remain() {
         let names = BTreeSet::from_iter(alerts.iter().map(name));
         Vec::from_iter(names).join(" ")
     };
-    run("data", &["Ended", "Firing", "Waiting"], 2);
-    // Another server and its export stand in for Alertmanager, whose entry of Ended has expired.
-    run("other", &["Firing"], 3);
+    run("data", &["Ended", "Firing", "Unexpired", "Waiting"], 3);
+    // Another server and its export stand in for Alertmanager, whose file has only one entry.
+    run("other", &["Firing"], 4);
 
-    let all = r#""Ended" "Firing" "Waiting""#;
+    let all = r#""Ended" "Firing" "Unexpired" "Waiting""#;
     assert_eq!(alerts_after_export("data", 16), all, "a late export is no run of Alertmanager");
     assert_eq!(alerts_after_export("other", 14), all, "a slow copy can shift the file's time");
-    assert_eq!(alerts_after_export("other", 16), r#""Firing""#);
-    assert_eq!(sink.count(), 3, "nothing is sent again");
+    assert_eq!(alerts_after_export("other", 16), r#""Firing" "Unexpired" "Waiting""#);
+    assert_eq!(sink.count(), 4, "nothing is sent again");
+    // The entry went with its alert, and does not hold back the next firing.
+    run("data", &["Ended"], 5);
 }
 
 fn moves(campana: &Path) {

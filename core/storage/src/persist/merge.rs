@@ -25,9 +25,9 @@ use super::{
     journal::file_name,
 };
 
-/// The rollback duration after which Alertmanager is in charge of the alerts. By then, Prometheus has
-/// sent it every firing alert. A shorter gap between the files' times can come from a slow copy.
-const TAKEOVER: Duration = Duration::from_mins(15);
+/// A shorter gap between the files' times does not show that Alertmanager has run, because a slow
+/// copy of the directory can cause it.
+const COPY_TIME_MAX: Duration = Duration::from_mins(15);
 
 /// Alertmanager's files in a data directory that also has campana's state.
 #[derive(Debug)]
@@ -65,8 +65,8 @@ impl Recovery {
             None if self.is_only_imported() => Timestamp::EPOCH,
             None => files.state_modified,
         };
-        let changes = self.merge_silences(files, written_at, retention)
-            + self.merge_nflog(files, written_at, retention);
+        let changes =
+            self.merge_silences(files, written_at, retention) + self.merge_nflog(files, written_at);
         if changes == 0 {
             return;
         }
@@ -107,26 +107,20 @@ impl Recovery {
         forgotten + merged
     }
 
-    /// Returns the number of changed entries and dropped alerts.
-    fn merge_nflog(
-        &mut self,
-        files: &AlertmanagerFiles,
-        written_at: Timestamp,
-        retention: Duration,
-    ) -> usize {
+    /// Returns the number of changed entries.
+    fn merge_nflog(&mut self, files: &AlertmanagerFiles, written_at: Timestamp) -> usize {
         let (theirs, damage) = import::entries(&files.nflog);
-        let has_taken_over = damage.is_none() && self.is_taken_over(files, written_at, retention);
-        let ended = if has_taken_over {
-            unlisted_alerts(&self.saved.alerts, &theirs)
-        } else {
-            ended_alerts(&self.saved.nflog, &theirs, written_at)
-        };
-        let merged = merge_newer(&mut self.saved.nflog, theirs, written_at, |(key, entry)| {
-            (key.clone(), entry.timestamp)
-        });
-        let stored = self.saved.alerts.len();
-        if merged > 0 || has_taken_over {
-            self.saved.merged_after = Some(written_at);
+        let mut ended = ended_alerts(&self.saved.nflog, &theirs, written_at);
+        let own = &mut self.saved.nflog;
+        let count = own.len();
+        let is_late = |modified: &Timestamp| files.delay(*modified, written_at) >= COPY_TIME_MAX;
+        if let Some(modified) = files.nflog_modified.filter(is_late).filter(|_| damage.is_none()) {
+            ended.extend(remove_forgotten(own, &theirs, modified));
+        }
+        let forgotten = count - own.len();
+        let merged =
+            merge_newer(own, theirs, written_at, |(key, entry)| (key.clone(), entry.timestamp));
+        if forgotten + merged > 0 {
             // The stored copies still fire, and would be sent as new alerts.
             let has_ended = |alert: &mut Alert| ended.contains(&alert.labels.nflog_hash());
             let dropped = self.saved.alerts.extract_if(.., has_ended);
@@ -135,24 +129,9 @@ impl Recovery {
                 self.events.push(Event::ImportEndedAlerts { count });
             }
         }
-        self.report(Part::Nflog, NFLOG, merged, damage);
-        merged + stored - self.saved.alerts.len()
-    }
-
-    /// Returns whether Alertmanager has been in charge of the alerts. It may then have forgotten
-    /// their resolutions, because its entries expire after twice the `repeat_interval`.
-    fn is_taken_over(
-        &self,
-        files: &AlertmanagerFiles,
-        written_at: Timestamp,
-        retention: Duration,
-    ) -> bool {
-        let is_own_export = || {
-            let [_silences, (.., nflog)] = import::export(&self.saved, retention);
-            nflog == files.nflog
-        };
-        let is_late = |modified| files.delay(modified, written_at) >= TAKEOVER;
-        files.nflog_modified.is_some_and(is_late) && !is_own_export()
+        self.saved.merged_after = (merged > 0).then_some(written_at);
+        self.report(Part::Nflog, NFLOG, forgotten + merged, damage);
+        forgotten + merged
     }
 
     /// Logs the result. Damage does not prevent the start, because campana has a state of its own.
@@ -180,11 +159,24 @@ fn ended_alerts(own: &[(Key, Entry)], theirs: &[(Key, Entry)], after: Timestamp)
     ended
 }
 
-/// Returns the hashes of the alerts that no entry lists as firing.
-fn unlisted_alerts(alerts: &[Alert], entries: &[(Key, Entry)]) -> BTreeSet<u64> {
-    let listed = BTreeSet::from_iter(entries.iter().flat_map(|(_, entry)| &*entry.firing));
-    let hashes = alerts.iter().map(|alert| alert.labels.nflog_hash());
-    hashes.filter(|hash| !listed.contains(hash)).collect()
+/// Removes the entries of firing alerts that Alertmanager has let expire by a time: it would have
+/// renewed them with each repeat. Returns the hashes of their alerts that no other entry lists as
+/// firing. These too have been delivered, and are notified again if they are posted again.
+fn remove_forgotten(
+    own: &mut Vec<(Key, Entry)>,
+    theirs: &[(Key, Entry)],
+    until: Timestamp,
+) -> BTreeSet<u64> {
+    let known = BTreeSet::from_iter(theirs.iter().map(|(key, _)| key));
+    let forgotten = Vec::from_iter(own.extract_if(.., |(key, entry)| {
+        !entry.firing.is_empty() && entry.expires_at <= until && !known.contains(key)
+    }));
+    let mut ended =
+        BTreeSet::from_iter(forgotten.iter().flat_map(|(_, entry)| &*entry.firing).copied());
+    for hash in own.iter().chain(theirs).flat_map(|(_, entry)| &*entry.firing) {
+        ended.remove(hash);
+    }
+    ended
 }
 
 /// Takes the items that were updated after a time and after their own version, and counts them.
