@@ -47,7 +47,6 @@ pub(crate) fn merge(recovery: &mut Recovery, files: &[LazyFile], settings: &Sett
         silences.is_some() && directory.join(format!("{SILENCES}{ORIGINAL}")).exists();
     let files = AlertmanagerFiles {
         silences: silences.unwrap_or_default(),
-        nflog_modified: modified(NFLOG).filter(|_| nflog.is_some()),
         nflog: nflog.unwrap_or_default(),
         maintained_silences_modified: modified(SILENCES).filter(|_| is_maintained),
         state_modified,

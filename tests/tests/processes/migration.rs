@@ -6,7 +6,7 @@ use std::{
     path::Path,
     process::Command,
     thread,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
 use campana_tests::{
@@ -208,54 +208,6 @@ fn a_silence_that_alertmanager_has_expired_and_forgotten_stays_away() {
     assert_eq!(server.stop(), Ok(0));
     let left = silences(&campana.start());
     assert!(left.len() == 1 && left[0]["id"] == kept, "{left:?}");
-}
-
-#[test]
-fn a_long_rollback_drops_only_the_notified_alerts_whose_entries_have_expired() {
-    let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
-    let (directory, sink) = (directory.path(), Sink::open().expect("a free port"));
-    let config = format!(
-        "route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, repeat_interval: 5m, \
-         routes: [{{matchers: [alertname=Waiting], group_wait: 1h, repeat_interval: 4h}}, \
-         {{matchers: [alertname=Unexpired], repeat_interval: 4h}}]}}\n\
-         receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}]\n",
-        sink.url()
-    );
-    let launcher =
-        |name| plain(&campana, directory, name).config(&config).flags(["--dispatch.warm-up=0s"]);
-    let run = |name, alerts: &[&str], notifications| {
-        let mut server = launcher(name).start();
-        for alert in alerts {
-            let body = serde_json::json!([{"labels": {"alertname": alert}}]);
-            post(&server, "/api/v2/alerts", body.to_string().as_bytes());
-        }
-        wait_count(&sink, notifications);
-        assert_eq!(server.stop(), Ok(0));
-    };
-    let alerts_after_export = |source: &str, minutes_later: u64| {
-        let export = [&format!("--storage.path={source}"), "--storage.export=data"];
-        Output::of(Command::new(&campana).current_dir(directory).args(export)).success();
-        let nflog = fs::File::open(directory.join("data/nflog")).expect("exported");
-        nflog.set_modified(SystemTime::now() + Duration::from_mins(minutes_later)).expect("ours");
-        let mut server = launcher("data").start();
-        let response = server.request("GET", "/api/v2/alerts", b"").expect("a response");
-        let alerts: Vec<serde_json::Value> = serde_json::from_slice(&response.body).expect("JSON");
-        assert_eq!(server.stop(), Ok(0));
-        let name = |alert: &serde_json::Value| alert["labels"]["alertname"].to_string();
-        let names = BTreeSet::from_iter(alerts.iter().map(name));
-        Vec::from_iter(names).join(" ")
-    };
-    run("data", &["Ended", "Firing", "Unexpired", "Waiting"], 3);
-    // Another server and its export stand in for Alertmanager, whose file has only one entry.
-    run("other", &["Firing"], 4);
-
-    let all = r#""Ended" "Firing" "Unexpired" "Waiting""#;
-    assert_eq!(alerts_after_export("data", 16), all, "a late export is no run of Alertmanager");
-    assert_eq!(alerts_after_export("other", 14), all, "a slow copy can shift the file's time");
-    assert_eq!(alerts_after_export("other", 16), r#""Firing" "Unexpired" "Waiting""#);
-    assert_eq!(sink.count(), 4, "nothing is sent again");
-    // The entry went with its alert, and does not hold back the next firing.
-    run("data", &["Ended"], 5);
 }
 
 fn moves(campana: &Path) {

@@ -25,10 +25,6 @@ use super::{
     journal::file_name,
 };
 
-/// A shorter gap between the files' times does not show that Alertmanager has run, because a slow
-/// copy of the directory can cause it.
-const COPY_TIME_MAX: Duration = Duration::from_mins(15);
-
 /// Alertmanager's files in a data directory that also has campana's state.
 #[derive(Debug)]
 pub struct AlertmanagerFiles {
@@ -38,19 +34,9 @@ pub struct AlertmanagerFiles {
     pub nflog: Vec<u8>,
     /// When `silences` was modified, if campana has been keeping it up to date.
     pub maintained_silences_modified: Option<Timestamp>,
-    /// When `nflog` was modified, if it could be read.
-    pub nflog_modified: Option<Timestamp>,
     /// When campana's own files were modified. A copy changes that time, so the time that the
     /// state itself records takes precedence.
     pub state_modified: Timestamp,
-}
-
-impl AlertmanagerFiles {
-    /// Returns how long after campana's last write a file was modified. A copy of the directory
-    /// changes the times of all files alike.
-    fn delay(&self, modified: Timestamp, written_at: Timestamp) -> Duration {
-        modified.since(written_at.max(self.state_modified))
-    }
 }
 
 impl Recovery {
@@ -65,8 +51,8 @@ impl Recovery {
             None if self.is_only_imported() => Timestamp::EPOCH,
             None => files.state_modified,
         };
-        let changes =
-            self.merge_silences(files, written_at, retention) + self.merge_nflog(files, written_at);
+        let changes = self.merge_silences(files, written_at, retention)
+            + self.merge_nflog(&files.nflog, written_at);
         if changes == 0 {
             return;
         }
@@ -94,7 +80,9 @@ impl Recovery {
         let own = &mut self.saved.silences;
         let count = own.len();
         // Alertmanager has run for long enough to forget a silence that was expired there.
-        let may_forget = |modified| files.delay(modified, written_at) >= retention;
+        // A copy of the directory changes the times of all files alike.
+        let left_at = written_at.max(files.state_modified);
+        let may_forget = |modified: Timestamp| modified.since(left_at) >= retention;
         if damage.is_none() && files.maintained_silences_modified.is_some_and(may_forget) {
             let known = BTreeSet::from_iter(theirs.iter().map(|silence| &silence.id));
             own.retain(|silence| known.contains(&silence.id));
@@ -108,19 +96,13 @@ impl Recovery {
     }
 
     /// Returns the number of changed entries.
-    fn merge_nflog(&mut self, files: &AlertmanagerFiles, written_at: Timestamp) -> usize {
-        let (theirs, damage) = import::entries(&files.nflog);
-        let mut ended = ended_alerts(&self.saved.nflog, &theirs, written_at);
-        let own = &mut self.saved.nflog;
-        let count = own.len();
-        let is_late = |modified: &Timestamp| files.delay(*modified, written_at) >= COPY_TIME_MAX;
-        if let Some(modified) = files.nflog_modified.filter(is_late).filter(|_| damage.is_none()) {
-            ended.extend(remove_forgotten(own, &theirs, modified));
-        }
-        let forgotten = count - own.len();
-        let merged =
-            merge_newer(own, theirs, written_at, |(key, entry)| (key.clone(), entry.timestamp));
-        if forgotten + merged > 0 {
+    fn merge_nflog(&mut self, bytes: &[u8], written_at: Timestamp) -> usize {
+        let (theirs, damage) = import::entries(bytes);
+        let ended = ended_alerts(&self.saved.nflog, &theirs, written_at);
+        let merged = merge_newer(&mut self.saved.nflog, theirs, written_at, |(key, entry)| {
+            (key.clone(), entry.timestamp)
+        });
+        if merged > 0 {
             // The stored copies still fire, and would be sent as new alerts.
             let has_ended = |alert: &mut Alert| ended.contains(&alert.labels.nflog_hash());
             let dropped = self.saved.alerts.extract_if(.., has_ended);
@@ -130,8 +112,8 @@ impl Recovery {
             }
         }
         self.saved.merged_after = (merged > 0).then_some(written_at);
-        self.report(Part::Nflog, NFLOG, forgotten + merged, damage);
-        forgotten + merged
+        self.report(Part::Nflog, NFLOG, merged, damage);
+        merged
     }
 
     /// Logs the result. Damage does not prevent the start, because campana has a state of its own.
@@ -154,26 +136,6 @@ fn ended_alerts(own: &[(Key, Entry)], theirs: &[(Key, Entry)], after: Timestamp)
     let mut ended = BTreeSet::from_iter(replaced.flat_map(|(_, entry)| &*entry.firing).copied());
     ended.extend(newer.values().flat_map(|entry| &*entry.resolved));
     for hash in newer.values().flat_map(|entry| &*entry.firing) {
-        ended.remove(hash);
-    }
-    ended
-}
-
-/// Removes the entries of firing alerts that Alertmanager has let expire by a time: it would have
-/// renewed them with each repeat. Returns the hashes of their alerts that no other entry lists as
-/// firing. These too have been delivered, and are notified again if they are posted again.
-fn remove_forgotten(
-    own: &mut Vec<(Key, Entry)>,
-    theirs: &[(Key, Entry)],
-    until: Timestamp,
-) -> BTreeSet<u64> {
-    let known = BTreeSet::from_iter(theirs.iter().map(|(key, _)| key));
-    let forgotten = Vec::from_iter(own.extract_if(.., |(key, entry)| {
-        !entry.firing.is_empty() && entry.expires_at <= until && !known.contains(key)
-    }));
-    let mut ended =
-        BTreeSet::from_iter(forgotten.iter().flat_map(|(_, entry)| &*entry.firing).copied());
-    for hash in own.iter().chain(theirs).flat_map(|(_, entry)| &*entry.firing) {
         ended.remove(hash);
     }
     ended
