@@ -28,18 +28,19 @@ use campana_dispatch::{
         Abandoned, KnownConfig, MovedPending, Mover, NotificationLog, ReturnedEntries,
     },
     notifier::Notifier,
-    on_call::OnCall,
+    on_call::{OnCall, acknowledge},
     state::{NewStart, RestoredAlerts, State},
 };
 use campana_gossip::Cluster;
 use campana_integrations::Integration;
+use campana_labels::Labels;
 use campana_model::{
     alert::{
         Alert, AlertBatch,
         firing::{Cause, End},
     },
     group::{self, FlushInProgress, Groups},
-    nflog::{Log, Notified},
+    nflog::{Log, Notified, hashes::sorted},
     on_call::OnCallStore,
     silence::{self, Silence},
 };
@@ -76,6 +77,7 @@ impl Engine {
         // If Alertmanager has run since, its configuration was the last one, and is unknown.
         let last_config =
             KnownConfig::extract(&mut saved.nflog).filter(|_| saved.merged_after.is_none());
+        let has_dropped = saved.drop_inhibited(now.wall, &config.inhibit_rules);
 
         let user_agent = format!("Alertmanager/{}", Build::this().compatible);
         let rng = |stream| Rng::new(seed, stream);
@@ -113,6 +115,10 @@ impl Engine {
         engine.observers.configure(now, &config, &engine.settings, &mut engine.effects);
         engine.report(now, &Observation::Started);
         let (abandoned, redirected) = engine.restore(now, saved, last_config);
+        if has_dropped {
+            // The stored state still has those alerts, but no longer their sources.
+            engine.storage.hasten_checkpoint(now.instant);
+        }
         engine.note_run_length(now);
         engine.on_call.start(&engine.state.lend(now), &mut engine.records);
         let Parts { cx, notifier, .. } = engine.parts(now);
@@ -171,6 +177,9 @@ impl Engine {
         let logged_at =
             saved.nflog.iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
         self.records = OnCallStore::extract(&mut saved.nflog, self.settings.data_retention);
+        // Nothing else shows that these have ended, so their next firing would be acknowledged.
+        let dropped = sorted(saved.dropped.iter().map(Labels::nflog_hash).collect());
+        acknowledge::expire_for(now.wall, &dropped, &mut self.records);
         self.nflog.set_responders(self.records.responders());
         self.remove_shortened_silences(now);
         self.nflog.restore(saved.nflog, self.replication.has_peers());

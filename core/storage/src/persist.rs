@@ -55,6 +55,7 @@ use campana_base::{
     cow_slab::{Snapshot, Sorted},
     time::Timestamp,
 };
+use campana_labels::Labels;
 use campana_model::{
     alert::{Alert, Entry},
     health, nflog, silence,
@@ -108,6 +109,9 @@ pub struct Saved {
     /// The log entries after this time come from Alertmanager's file, which has no alerts.
     #[serde(skip)]
     pub merged_after: Option<Timestamp>,
+    /// The alerts that fired at the stop, and were dropped because that file shows them as ended.
+    #[serde(skip)]
+    pub dropped: Vec<Labels>,
 }
 
 /// A [history](crate::history) file found at startup.

@@ -6,12 +6,14 @@ use std::{
     path::Path,
     process::Command,
     thread,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
+use campana_core::time::{Stamp, Timestamp, rfc3339};
 use campana_tests::{
     cluster::free_address,
     drivers::{Launcher, Output, Program, built_program, tool},
+    scenario::Behaviour,
     sink::Sink,
 };
 
@@ -210,6 +212,120 @@ fn a_silence_that_alertmanager_has_expired_and_forgotten_stays_away() {
     assert!(left.len() == 1 && left[0]["id"] == kept, "{left:?}");
 }
 
+/// Runs a server that gets `alerts` and notifies `hook` of `Source`. Then another one resolves that
+/// alert, without reaching `pager`, and stands in for Alertmanager. Returns the launcher for the
+/// second migration.
+fn roll_back_until_source_resolves(
+    directory: &Path,
+    config: &str,
+    hook: &Sink,
+    alerts: impl FnOnce(&Program),
+) -> Launcher {
+    let campana = built_program("campana");
+    let launcher =
+        |name| plain(&campana, directory, name).config(config).flags(["--dispatch.warm-up=0s"]);
+    let mut server = launcher("data").start();
+    alerts(&server);
+    wait_count(hook, 1);
+    assert_eq!(server.stop(), Ok(0));
+
+    let without_pager = config.replace("{receiver: pager}", "");
+    let mut server = launcher("other").config(&without_pager).start();
+    post_until(&server, "Source", SystemTime::now() + Duration::from_hours(2));
+    wait_count(hook, 2);
+    post_until(&server, "Source", SystemTime::now());
+    wait_count(hook, 3);
+    assert_eq!(server.stop(), Ok(0));
+    let export = ["--storage.path=other", "--storage.export=data"];
+    Output::of(Command::new(&campana).current_dir(directory).args(export)).success();
+    launcher("data")
+}
+
+#[test]
+fn the_expired_targets_of_a_source_that_ended_during_a_rollback_are_not_notified() {
+    let (directory, hook) = (campana_tests::tempdir(), Sink::open().expect("a free port"));
+    let config = format!(
+        "route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, group_interval: 1s}}\n\
+         inhibit_rules: [{{source_matchers: [alertname=Source]}}]\n\
+         receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}]\n",
+        hook.url()
+    );
+    let mut expires_at = SystemTime::now();
+    let launcher = roll_back_until_source_resolves(directory.path(), &config, &hook, |server| {
+        let later = SystemTime::now() + Duration::from_hours(2);
+        post_until(server, "Source", later);
+        post_until(server, "Valid", later);
+        wait_count(&hook, 1);
+        expires_at = SystemTime::now() + Duration::from_secs(3);
+        post_until(server, "Expired", expires_at);
+    });
+    thread::sleep(expires_at.duration_since(SystemTime::now()).unwrap_or_default());
+
+    // The second run has no more trace of the source.
+    for _ in 0..2 {
+        let mut server = launcher.start();
+        wait_count(&hook, 4);
+        assert_eq!(alert_names(&server), ["Valid"]);
+        assert_eq!(server.stop(), Ok(0));
+    }
+    assert_eq!(hook.count(), 4, "only the target that still fires is notified");
+}
+
+#[test]
+fn an_alert_that_is_pending_at_a_rollback_is_delivered_after_the_second_migration() {
+    let directory = campana_tests::tempdir();
+    let [hook, pager] = [(); 2].map(|()| Sink::open().expect("a free port"));
+    let config = format!(
+        "route: {{receiver: hook, group_wait: 20ms, group_interval: 1s, \
+         routes: [{{receiver: hook, continue: true}}, {{receiver: pager}}]}}\n\
+         receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}, \
+         {{name: pager, webhook_configs: [{{url: '{}'}}]}}]\n",
+        hook.url(),
+        pager.url()
+    );
+    pager.behave(Behaviour::Responds(503));
+    let launcher = roll_back_until_source_resolves(directory.path(), &config, &hook, |server| {
+        post_until(server, "Source", SystemTime::now() + Duration::from_hours(2));
+        server.wait_lines(&["Notify attempt failed", "receiver=pager"]);
+    });
+    pager.behave(Behaviour::Responds(200));
+    let refused = pager.count();
+
+    let server = launcher.start();
+    assert_eq!(alert_names(&server), ["Source"]);
+    wait_count(&pager, refused + 1);
+}
+
+#[test]
+fn an_acknowledgement_ends_for_the_alerts_that_ended_during_a_rollback() {
+    let (directory, hook) = (campana_tests::tempdir(), Sink::open().expect("a free port"));
+    let config = format!(
+        "route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, group_interval: 1s, \
+         routes: [{{matchers: [alertname=Other], receiver: nobody}}]}}\n\
+         receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}, {{name: nobody}}]\n",
+        hook.url()
+    );
+    let launcher = roll_back_until_source_resolves(directory.path(), &config, &hook, |server| {
+        for name in ["Source", "Other"] {
+            post_until(server, name, SystemTime::now() + Duration::from_hours(2));
+            wait_count(&hook, 1);
+            let matcher = serde_json::json!({"name": "alertname", "value": name, "isRegex": false});
+            let body = serde_json::json!({"createdBy": name, "matchers": [matcher]});
+            post(server, "/api/v2/acknowledgements", body.to_string().as_bytes());
+        }
+    });
+
+    // The second run has no more trace of the alert.
+    for _ in 0..2 {
+        let mut server = launcher.start();
+        let response = server.request("GET", "/api/v2/acknowledgements", b"").expect("a response");
+        let all: Vec<serde_json::Value> = serde_json::from_slice(&response.body).expect("JSON");
+        let active = all.iter().filter(|listed| listed["status"]["state"] == "active");
+        assert_eq!(Vec::from_iter(active.map(|listed| &listed["createdBy"])), ["Other"]);
+        assert_eq!(server.stop(), Ok(0));
+    }
+}
+
 fn moves(campana: &Path) {
     let alertmanager = tool("alertmanager");
     let sink = Sink::open().expect("a free port");
@@ -311,6 +427,20 @@ fn post(program: &Program, path: &str, body: &[u8]) -> String {
     let response = program.request("POST", path, body).expect("a response");
     assert_eq!(response.status, 200, "{}", response.text());
     response.text()
+}
+
+fn post_until(program: &Program, name: &str, end: SystemTime) {
+    let end = Timestamp::EPOCH + end.duration_since(UNIX_EPOCH).expect("after 1970");
+    let mut ends_at = String::new();
+    rfc3339::write_millis(&mut ends_at, Stamp::utc(end));
+    let body = serde_json::json!([{"labels": {"alertname": name}, "endsAt": ends_at}]);
+    post(program, "/api/v2/alerts", body.to_string().as_bytes());
+}
+
+fn alert_names(program: &Program) -> Vec<serde_json::Value> {
+    let response = program.request("GET", "/api/v2/alerts", b"").expect("a response");
+    let alerts: Vec<serde_json::Value> = serde_json::from_slice(&response.body).expect("JSON");
+    alerts.iter().map(|alert| alert["labels"]["alertname"].clone()).collect()
 }
 
 /// Returns all silences in the order of their ids.

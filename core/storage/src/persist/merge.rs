@@ -11,15 +11,17 @@ use core::time::Duration;
 
 use campana_base::{
     event::{Event, Part},
+    id::AlertId,
     time::Timestamp,
 };
 use campana_model::{
     alert::Alert,
-    nflog::{Entry, Key},
+    inhibit::{Inhibitor, Rule, Scratch},
+    nflog::{Entry, Key, codec},
 };
 
 use super::{
-    CHECKPOINT_FILE, DataFile, LastRun, Recovery, Step, encode,
+    CHECKPOINT_FILE, DataFile, LastRun, Recovery, Saved, Step, encode,
     error::ImportError,
     import::{self, NFLOG, SILENCES},
     journal::file_name,
@@ -98,15 +100,21 @@ impl Recovery {
     /// Returns the number of changed entries.
     fn merge_nflog(&mut self, bytes: &[u8], written_at: Timestamp) -> usize {
         let (theirs, damage) = import::entries(bytes);
-        let ended = ended_alerts(&self.saved.nflog, &theirs, written_at);
+        let mut ended = ended_alerts(&self.saved.nflog, &theirs, written_at);
         let merged = merge_newer(&mut self.saved.nflog, theirs, written_at, |(key, entry)| {
             (key.clone(), entry.timestamp)
         });
         if merged > 0 {
+            // A receiver that neither program has reached is still due these.
+            for hash in pending_alerts(&self.saved.nflog) {
+                ended.remove(&hash);
+            }
             // The stored copies still fire, and would be sent as new alerts.
             let has_ended = |alert: &mut Alert| ended.contains(&alert.labels.nflog_hash());
             let dropped = self.saved.alerts.extract_if(.., has_ended);
-            let count = dropped.filter(|alert| !alert.is_resolved(written_at)).count() as u64;
+            let fired = dropped.filter(|alert| !alert.is_resolved(written_at));
+            self.saved.dropped = fired.map(|alert| alert.labels).collect();
+            let count = self.saved.dropped.len() as u64;
             if count > 0 {
                 self.events.push(Event::ImportEndedAlerts { count });
             }
@@ -127,8 +135,44 @@ impl Recovery {
     }
 }
 
+impl Saved {
+    /// Drops the expired alerts that were never due, and that a [dropped](Self::dropped) alert
+    /// inhibited. Without their source, they would count as undelivered, and be notified. Returns
+    /// whether there were any.
+    pub fn drop_inhibited(&mut self, now: Timestamp, rules: &[Rule]) -> bool {
+        if self.dropped.is_empty() {
+            return false;
+        }
+        let mut inhibitor = Inhibitor::new(rules.to_vec());
+        for (id, labels) in (0..).zip(&self.dropped) {
+            inhibitor.on_alert(AlertId(id), labels);
+        }
+        let (index, mut scratch) = (inhibitor.index(), Scratch::default());
+        let mut sources = index.query(|_| true, &mut scratch);
+        let mut due = pending_alerts(&self.nflog);
+        due.extend(self.nflog.iter().flat_map(|(_, entry)| &*entry.firing));
+        let count = self.alerts.len();
+        self.alerts.retain(|alert| {
+            !alert.is_resolved(now)
+                || due.contains(&alert.labels.nflog_hash())
+                || sources.inhibited_by(&alert.labels).is_none()
+        });
+        self.alerts.len() < count
+    }
+}
+
+/// Returns the hashes of the alerts that are pending for any receiver.
+fn pending_alerts(records: &[(Key, Entry)]) -> BTreeSet<u64> {
+    let mut hashes = BTreeSet::new();
+    for (_, record) in records {
+        let (_, pending) = codec::decode_stored(record.clone(), false);
+        hashes.extend(pending.iter().flat_map(|pending| &*pending.alerts));
+    }
+    hashes
+}
+
 /// Returns the hashes of the alerts that Alertmanager's entries from after a time show as ended.
-/// All of them have been delivered, so a mistake loses no first notification.
+/// Each has been delivered to at least one receiver.
 fn ended_alerts(own: &[(Key, Entry)], theirs: &[(Key, Entry)], after: Timestamp) -> BTreeSet<u64> {
     let newer = theirs.iter().filter(|(_, entry)| entry.timestamp > after);
     let newer = BTreeMap::from_iter(newer.map(|(key, entry)| (key, entry)));
