@@ -109,7 +109,7 @@ pub struct Saved {
     /// The log entries after this time come from Alertmanager's file, which has no alerts.
     #[serde(skip)]
     pub merged_after: Option<Timestamp>,
-    /// The alerts that fired at the stop, and were dropped because that file shows them as ended.
+    /// The stored alerts that were dropped, because they have ended under Alertmanager.
     #[serde(skip)]
     pub dropped: Vec<Labels>,
 }

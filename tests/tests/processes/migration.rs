@@ -302,20 +302,24 @@ fn an_acknowledgement_ends_for_the_alerts_that_ended_during_a_rollback() {
     let config = format!(
         "route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, group_interval: 1s, \
          routes: [{{matchers: [alertname=Other], receiver: nobody}}]}}\n\
+         inhibit_rules: [{{source_matchers: [alertname=Source]}}]\n\
          receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}, {{name: nobody}}]\n",
         hook.url()
     );
+    let mut expires_at = SystemTime::now();
     let launcher = roll_back_until_source_resolves(directory.path(), &config, &hook, |server| {
-        for name in ["Source", "Other"] {
-            post_until(server, name, SystemTime::now() + Duration::from_hours(2));
+        for (name, valid_seconds) in [("Source", 7200), ("Other", 7200), ("Expired", 5)] {
+            expires_at = SystemTime::now() + Duration::from_secs(valid_seconds);
+            post_until(server, name, expires_at);
             wait_count(&hook, 1);
             let matcher = serde_json::json!({"name": "alertname", "value": name, "isRegex": false});
             let body = serde_json::json!({"createdBy": name, "matchers": [matcher]});
             post(server, "/api/v2/acknowledgements", body.to_string().as_bytes());
         }
     });
+    thread::sleep(expires_at.duration_since(SystemTime::now()).unwrap_or_default());
 
-    // The second run has no more trace of the alert.
+    // The second run has no more trace of the alerts.
     for _ in 0..2 {
         let mut server = launcher.start();
         let response = server.request("GET", "/api/v2/acknowledgements", b"").expect("a response");

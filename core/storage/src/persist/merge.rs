@@ -151,13 +151,14 @@ impl Saved {
         let mut sources = index.query(|_| true, &mut scratch);
         let mut due = pending_alerts(&self.nflog);
         due.extend(self.nflog.iter().flat_map(|(_, entry)| &*entry.firing));
-        let count = self.alerts.len();
-        self.alerts.retain(|alert| {
-            !alert.is_resolved(now)
-                || due.contains(&alert.labels.nflog_hash())
-                || sources.inhibited_by(&alert.labels).is_none()
+        let targets = self.alerts.extract_if(.., |alert| {
+            alert.is_resolved(now)
+                && !due.contains(&alert.labels.nflog_hash())
+                && sources.inhibited_by(&alert.labels).is_some()
         });
-        self.alerts.len() < count
+        let count = self.dropped.len();
+        self.dropped.extend(targets.map(|alert| alert.labels));
+        self.dropped.len() > count
     }
 }
 
