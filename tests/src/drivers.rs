@@ -1,5 +1,6 @@
 //! Drivers, which run scenarios against real processes.
 
+mod build;
 mod client;
 pub(crate) mod launcher;
 pub mod process;
@@ -12,9 +13,10 @@ use std::{
 };
 
 pub use self::{
+    build::{built_example, built_program, built_program_in},
     client::{Ctl, Output, ctl},
     launcher::{Launcher, start_prometheus},
-    program::{Program, built_example, built_program},
+    program::Program,
 };
 
 /// The environment variable with a directory of programs, such as `alertmanager`, that take

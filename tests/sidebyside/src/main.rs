@@ -7,7 +7,7 @@ use std::{
 };
 
 use campana_sidebyside::{Implementation, Origin, Results, SCENARIOS, Scenario, Subject, run};
-use campana_tests::drivers::{PEERS, built_program, find_tool};
+use campana_tests::drivers::{PEERS, built_program_in, find_tool};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 const USAGE: &str = "usage: sidebyside [SCENARIO...] [--smoke DIR] [--page]
@@ -91,6 +91,6 @@ fn program(which: Implementation) -> Result<PathBuf, String> {
     match which {
         Implementation::Alertmanager => find_tool(which.name())
             .ok_or(format!("alertmanager is missing; run .ci/setup, or set {PEERS}")),
-        _ => Ok(built_program(which.name())),
+        _ => Ok(built_program_in("dist", which.name())),
     }
 }

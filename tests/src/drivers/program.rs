@@ -1,12 +1,10 @@
 //! Starting, observing and stopping the processes under test.
 
 use std::{
-    env,
     io::{self, BufRead as _, BufReader},
     net::SocketAddr,
-    path::{self, PathBuf},
     process::{Child, Command, Stdio},
-    sync::{Arc, Mutex, OnceLock},
+    sync::{Arc, Mutex},
     thread,
     time::{Duration, Instant},
 };
@@ -250,68 +248,4 @@ impl Drop for Program {
         self.reader = None;
         self.kill();
     }
-}
-
-/// Returns the path of a workspace binary. It comes from the directory in `CAMPANA_BIN`, or is
-/// built first so that no test runs a stale one.
-///
-/// # Panics
-/// If the binary cannot be built.
-pub fn built_program(name: &str) -> PathBuf {
-    static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
-    let directory = DIRECTORY.get_or_init(|| {
-        let directory = match env::var_os("CAMPANA_BIN") {
-            Some(directory) => path::absolute(directory).expect("CAMPANA_BIN is not empty"),
-            None => build(&["--bins"]),
-        };
-        // The kernel would otherwise write a build's output while the tests run, and stall the
-        // servers' own reads and writes.
-        if let Ok(directory) = std::fs::File::open(&directory) {
-            rustix::fs::syncfs(directory).ok();
-        }
-        directory
-    });
-    let path = directory.join(name);
-    assert!(path.is_file(), "there is no {}", path.display());
-    path
-}
-
-/// Builds an example, and returns its path.
-///
-/// # Panics
-/// If it cannot be built.
-pub fn built_example(name: &str) -> PathBuf {
-    build(&["--example", name]).join("examples").join(name)
-}
-
-/// Builds some targets with this test's profile, and returns their directory.
-fn build(targets: &[&str]) -> PathBuf {
-    let test = env::current_exe().expect("a process knows its file");
-    // target/<profile>/deps/<test>, or target/<profile>/<program>
-    let directory = test.parent().expect("a file has a parent directory");
-    let directory = if directory.ends_with("deps") {
-        directory.parent().expect("tests lie in target/<profile>/deps")
-    } else {
-        directory
-    };
-    let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut command = Command::new(cargo);
-    command.current_dir(env!("CARGO_MANIFEST_DIR")).args(["build", "--quiet"]);
-    command.arg("--workspace").args(targets);
-    if let Some(profile) = directory.file_name().filter(|name| *name != "debug") {
-        command.arg("--profile").arg(profile);
-    } else {
-        // With any test target, cargo selects the features of `cargo test --workspace`, and does
-        // not compile core a second time.
-        command.args(["--test", "tidy"]);
-    }
-    // The package variables that cargo sets for this test would trigger rebuilds of other packages.
-    let is_of_package =
-        |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
-    for (name, _) in env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_of_package)) {
-        command.env_remove(name);
-    }
-    let status = command.status().expect("cargo runs this test, so it is there");
-    assert!(status.success(), "the programs do not build");
-    directory.to_owned()
 }
