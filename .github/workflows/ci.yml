@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
-      image: rust:1.95.0-slim-bookworm
+      image: rust:1.100.1-slim-bookworm
       # Reaps the orphans of killed processes.
       options: --init
     steps:
@@ -34,7 +34,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # Some tests mount file systems in their own namespaces.
       options: --privileged --init
       volumes:
@@ -54,10 +54,12 @@ jobs:
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      # The image has only the compiler and Cargo.
+      - run: rustup component add clippy rustfmt
       # Before any build, because apt may replace the C library and the compiler of the image.
       - run: .ci/setup
       - run: .ci/run
@@ -83,7 +85,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
     steps:
       - uses: actions/checkout@v7
       - run: .ci/explore
