@@ -469,7 +469,7 @@ mod tests {
             for name in ["", "a", "ab", "d", "zz"] {
                 prop_assert_eq!(set.get(name), map.get(name).map(String::as_str));
             }
-            let bytes = postcard::to_allocvec(&set).expect("encodes");
+            let bytes = postcard::to_vec(&set).expect("encodes");
             prop_assert_eq!(postcard::from_bytes::<Labels>(&bytes).expect("decodes"), set);
         }
 

@@ -136,7 +136,7 @@ impl Silence {
             if self == other {
                 return Ordering::Equal;
             }
-            let bytes = |silence| postcard::to_allocvec(silence).expect("plain data encodes");
+            let bytes = |silence| postcard::to_vec(silence).expect("plain data encodes");
             bytes(self).cmp(&bytes(other))
         })
     }

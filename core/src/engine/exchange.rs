@@ -187,12 +187,12 @@ impl Records {
                 }
             }
             LEASES => match LeaseMessage::decode_all(data) {
-                Ok(leases) => records.leases = leases,
-                Err(error) => records.note_error(error.to_string()),
+                Some(leases) => records.leases = leases,
+                None => records.note_error("malformed lease message".into()),
             },
             LAPSES => match LapseMessage::decode_all(data) {
-                Ok(lapses) => records.lapses = lapses,
-                Err(error) => records.note_error(error.to_string()),
+                Some(lapses) => records.lapses = lapses,
+                None => records.note_error("malformed lapse message".into()),
             },
             _ => {}
         }

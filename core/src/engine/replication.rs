@@ -143,7 +143,7 @@ impl Replication {
 
     pub(super) fn broadcast_lease(&mut self, now: Instant, lease: &LeaseMessage) {
         let Some(cluster) = &mut self.cluster else { return };
-        let bytes = postcard::to_allocvec(lease).expect("plain data encodes");
+        let bytes = postcard::to_vec(lease).expect("plain data encodes");
         cluster.broadcast(now, LEASES, record_name(&lease.key).as_bytes(), bytes);
     }
 

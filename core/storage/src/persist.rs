@@ -199,9 +199,9 @@ fn file(state: &impl Serialize, records: usize, health: &[health::StoredHealth])
     // memory.
     let mut file = Vec::with_capacity(HEADER + records * RECORD_BYTES);
     file.resize(HEADER, 0);
-    file = postcard::to_extend(state, file).expect("plain data encodes");
+    postcard::to_extend(state, &mut file).expect("plain data encodes");
     if !health.is_empty() {
-        file = postcard::to_extend(health, file).expect("plain data encodes");
+        postcard::to_extend(health, &mut file).expect("plain data encodes");
     }
     let (start, body) = file.split_at_mut(HEADER);
     start.copy_from_slice(&header(body.len(), crc32fast::hash(body)));
@@ -313,5 +313,5 @@ pub fn decode(file: &[u8]) -> Result<Saved, String> {
             ..Saved::default()
         })
     };
-    saved.map_err(|e| format!("cannot decode the checkpoint: {e}"))
+    saved.map_err(|_| "cannot decode the checkpoint, although its checksum matches".into())
 }

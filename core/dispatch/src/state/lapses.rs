@@ -89,18 +89,18 @@ impl LapseMessage {
 
     /// Encodes the message for gossip, in the format that [`decode_all`](Self::decode_all) reads.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_allocvec(self).expect("plain data encodes")
+        postcard::to_vec(self).expect("plain data encodes")
     }
 
-    /// Decodes consecutive messages.
-    pub fn decode_all(mut data: &[u8]) -> Result<Vec<Self>, postcard::Error> {
+    /// Decodes consecutive messages; `None` if one is malformed.
+    pub fn decode_all(mut data: &[u8]) -> Option<Vec<Self>> {
         let mut messages = Vec::new();
         while !data.is_empty() {
-            let (message, rest) = postcard::take_from_bytes::<Self>(data)?;
+            let (message, rest) = postcard::take_from_bytes::<Self>(data).ok()?;
             messages.push(message);
             data = rest;
         }
-        Ok(messages)
+        Some(messages)
     }
 }
 
@@ -257,7 +257,7 @@ mod tests {
             message(Body::Answer(Vec::from([(subject, Duration::from_secs(9))]))),
         ];
         let sample = [1, b'a', 6, 0, 1, 7, 8, 20, 1, 2, 0, 1, b'a', 6, 1, 1, 7, 8, 9, 0];
-        assert_eq!(LapseMessage::decode_all(&sample), Ok(messages.to_vec()));
+        assert_eq!(LapseMessage::decode_all(&sample), Some(messages.to_vec()));
         assert_eq!(messages.map(|message| message.encode()).concat(), sample);
     }
 }

@@ -271,7 +271,7 @@ mod tests {
 
         #[test]
         fn records_survive_their_binary_form(record in record()) {
-            let bytes = postcard::to_allocvec(&record).expect("encodes");
+            let bytes = postcard::to_vec(&record).expect("encodes");
             prop_assert_eq!(postcard::from_bytes::<(Key, Entry)>(&bytes).expect("decodes"), record);
         }
     }

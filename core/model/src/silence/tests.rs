@@ -533,7 +533,7 @@ proptest! {
 
     #[test]
     fn silences_survive_their_binary_form(silence in any_silence()) {
-        let bytes = postcard::to_allocvec(&silence).expect("encodes");
+        let bytes = postcard::to_vec(&silence).expect("encodes");
         prop_assert_eq!(postcard::from_bytes::<Silence>(&bytes).expect("decodes"), silence);
     }
 }

@@ -196,7 +196,7 @@ fn members_fill_each_others_gaps_and_count_each_event_once() {
 
 #[test]
 fn the_overrides_of_a_file_keep_their_format() {
-    let bytes = postcard::to_allocvec(&overrides_at(0)).unwrap();
+    let bytes = postcard::to_vec(&overrides_at(0)).unwrap();
     assert_eq!(bytes[0], 25, "the number of the detail");
     assert_eq!(String::from_iter(bytes.iter().map(|byte| format!("{byte:02x}"))), OVERRIDES_SAMPLE);
 }

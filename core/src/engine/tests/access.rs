@@ -374,10 +374,7 @@ fn a_stored_audit_record_stays_readable() {
     record.suppressed = 7;
     record.set_author("bob");
     let with_facts = [SAMPLE, b"\x01\x01\x01\x00\x01\x03bob"].concat();
-    assert_eq!(
-        postcard::to_allocvec(&Detail::Audit(record.clone())).expect("plain data"),
-        with_facts
-    );
+    assert_eq!(postcard::to_vec(&Detail::Audit(record.clone())).expect("plain data"), with_facts);
     assert_eq!(read(&with_facts), record);
     assert_eq!(read(SAMPLE), AuditRecord { facts: Facts::default(), ..record });
 }

@@ -297,7 +297,7 @@ impl Detail {
                 | Self::Muted(..)
         );
         records.push(if is_for_queries { tag::DETAIL } else { tag::REPLAY_DETAIL });
-        put_bytes(records, &postcard::to_allocvec(self).expect("plain data encodes"));
+        put_bytes(records, &postcard::to_vec(self).expect("plain data encodes"));
     }
 }
 

@@ -296,7 +296,7 @@ impl Writer {
 
     /// Records the current version of a silence.
     pub fn silence(&mut self, now: Timestamp, silence: &Silence, change: Change) {
-        let bytes = postcard::to_allocvec(silence).expect("plain data encodes");
+        let bytes = postcard::to_vec(silence).expect("plain data encodes");
         self.begin(tag::SILENCE, now);
         self.records.push(u8::from(change == Change::Known));
         put_bytes(&mut self.records, &bytes);

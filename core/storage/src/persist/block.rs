@@ -143,30 +143,30 @@ pub(super) fn search(
     Ok(Ok(None))
 }
 
-/// Passes each record of a block to `take`, with its size. Returns the error of the first record
-/// that cannot be decoded.
+/// Passes each record of a block to `take`, with its size. Returns whether all of them could be
+/// decoded.
 pub(super) fn decode(
     file: &mut FileReader<'_>,
     block: Block,
     take: &mut dyn FnMut(AnyRecord, usize),
-) -> Result<Option<postcard::Error>, ReadError> {
+) -> Result<bool, ReadError> {
     let (mut at, mut wanted) = (block.records, 1);
     while at < block.end {
         let bytes = file.peek(at..block.end, wanted)?;
         match AnyRecord::take(bytes) {
-            Ok((record, rest)) => {
+            Some((record, rest)) => {
                 let size = bytes.len() - rest.len();
                 take(record, size);
                 (at, wanted) = (at + size, 1);
             }
-            // A truncated record can cause any error. Doubling keeps the cost linear.
-            Err(_) if at + bytes.len() < block.end => {
+            // A truncated record looks like a malformed one. Doubling keeps the cost linear.
+            None if at + bytes.len() < block.end => {
                 wanted = 2 * bytes.len();
             }
-            Err(error) => return Ok(Some(error)),
+            None => return Ok(false),
         }
     }
-    Ok(None)
+    Ok(true)
 }
 
 /// Returns the unverified block at an offset with its checksum, if it fits into the file.

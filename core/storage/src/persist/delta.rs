@@ -102,7 +102,7 @@ fn decode(
 impl Op<'_> {
     fn write(&self, delta: &mut Vec<u8>) {
         if !self.literal.is_empty() || self.length > 0 {
-            *delta = postcard::to_extend(self, core::mem::take(delta)).expect("plain data encodes");
+            postcard::to_extend(self, delta).expect("plain data encodes");
         }
     }
 }

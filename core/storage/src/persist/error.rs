@@ -42,8 +42,8 @@ pub(super) enum Corruption {
     JournalNumber(u64),
     #[error("the file is missing, but {dependent} depends on it")]
     Missing { dependent: String },
-    #[error("offset {offset}: cannot decode records: {error}")]
-    Records { offset: usize, error: postcard::Error },
+    #[error("offset {offset}: cannot decode records, although their checksum matches")]
+    Records { offset: usize },
     #[error("offset 0: corrupt header, followed by valid data")]
     Header,
     #[error("offset {offset}: checksum mismatch, followed by valid data")]

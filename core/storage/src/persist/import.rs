@@ -96,7 +96,7 @@ pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
 
 /// As [`export`], for the state in a checkpoint that this version has just encoded.
 pub fn export_checkpoint(checkpoint: &[u8], retention: Duration) -> [Exported; 2] {
-    let decode = || -> Result<Saved, postcard::Error> {
+    let decode = || -> Result<Saved, postcard::DeserializerError<_, _>> {
         // The alerts come first and are most of the state, so they are not kept in memory.
         let (alerts, mut rest) = postcard::take_from_bytes::<usize>(&checkpoint[HEADER..])?;
         for _ in 0..alerts {

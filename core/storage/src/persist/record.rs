@@ -77,8 +77,7 @@ impl AnnotationDelta {
     }
 
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
-        let buffer = core::mem::take(out);
-        *out = postcard::to_extend(&(Self::TAG, self), buffer).expect("plain data encodes");
+        postcard::to_extend(&(Self::TAG, self), out).expect("plain data encodes");
     }
 
     /// Returns the new annotations, or `None` for another base: a checkpoint has the change
@@ -93,12 +92,13 @@ fn checksum(annotations: &Labels) -> [u8; 4] {
 }
 
 impl AnyRecord {
-    /// Decodes the first record, and returns the bytes after it.
-    pub(super) fn take(bytes: &[u8]) -> Result<(Self, &[u8]), postcard::Error> {
+    /// Decodes the first record, and returns the bytes after it; `None` if it is malformed.
+    pub(super) fn take(bytes: &[u8]) -> Option<(Self, &[u8])> {
         match bytes.strip_prefix(&[AnnotationDelta::TAG]) {
             Some(body) => postcard::take_from_bytes(body).map(|(it, rest)| (Self::Delta(it), rest)),
             None => postcard::take_from_bytes(bytes).map(|(it, rest)| (Self::Plain(it), rest)),
         }
+        .ok()
     }
 }
 
@@ -200,7 +200,6 @@ impl Refreshed {
 impl Record<'_> {
     /// Appends the record.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        let buffer = core::mem::take(out);
-        *out = postcard::to_extend(self, buffer).expect("plain data encodes");
+        postcard::to_extend(self, out).expect("plain data encodes");
     }
 }

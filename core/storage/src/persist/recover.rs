@@ -188,13 +188,11 @@ impl Recoverer {
                 continue;
             };
             // A repair skips the whole block, so it must find an error before it applies a record.
-            let mut error =
-                if self.repair { block::decode(reader, block, &mut |_, _| {})? } else { None };
-            if error.is_none() {
-                error = block::decode(reader, block, &mut |it, bytes| replay.apply(it, bytes))?;
-            }
-            if let Some(error) = error {
-                self.refuse(file, name, Corruption::Records { offset: at, error })?;
+            let may_apply = !self.repair || block::decode(reader, block, &mut |_, _| {})?;
+            let is_applied = may_apply
+                && block::decode(reader, block, &mut |record, bytes| replay.apply(record, bytes))?;
+            if !is_applied {
+                self.refuse(file, name, Corruption::Records { offset: at })?;
             }
             at = block.end;
         }

@@ -95,7 +95,7 @@ fn a_checkpoint_is_decoded_while_it_is_read() {
     state.silences[1].comment = "x".repeat(5 * READ_BYTES).into();
     let receiver = "r".repeat(9 * READ_BYTES);
     let health = (receiver, "webhook[0]", 0u8, None::<Timestamp>, 5i64, vec![1u32]);
-    let health = postcard::to_allocvec(&health).expect("encodes");
+    let health = postcard::to_vec(&health).expect("encodes");
     state.health = vec![postcard::from_bytes(&health).expect("the fields of a health record")];
     assert!(streamed(&encode(&state)) == Some(state), "records larger than the buffer");
 }
@@ -203,7 +203,7 @@ fn no_delayed_record_follows_the_last_checkpoint() {
 #[test]
 fn a_checkpoint_from_before_the_journal_is_read() {
     let old: SavedV1 = (saved().alerts, vec![], vec![]);
-    let body = postcard::to_allocvec(&old).expect("encodes");
+    let body = postcard::to_vec(&old).expect("encodes");
     let mut file = MAGIC.to_vec();
     file.extend_from_slice(&1u32.to_le_bytes());
     file.extend_from_slice(&(body.len() as u64).to_le_bytes());
@@ -403,7 +403,7 @@ proptest! {
         recover(vec![found(FIRST, &file)], repair).ok();
         recover(vec![found(CHECKPOINT_FILE, &bytes)], repair).ok();
         recover(vec![found("nflog", &bytes), found("silences", &bytes)], repair).ok();
-        record::AnyRecord::take(&bytes).ok();
+        record::AnyRecord::take(&bytes);
     }
 
     #[test]

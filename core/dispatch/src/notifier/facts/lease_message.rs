@@ -39,14 +39,14 @@ impl LeaseMessage {
             && log.notified(&self.key).and_then(Notified::notified_at) < self.replaces
     }
 
-    /// Decodes consecutive messages.
-    pub fn decode_all(mut data: &[u8]) -> Result<Vec<Self>, postcard::Error> {
+    /// Decodes consecutive messages; `None` if one is malformed.
+    pub fn decode_all(mut data: &[u8]) -> Option<Vec<Self>> {
         let mut leases = Vec::new();
         while !data.is_empty() {
-            let (lease, rest) = postcard::take_from_bytes::<Self>(data)?;
+            let (lease, rest) = postcard::take_from_bytes::<Self>(data).ok()?;
             leases.push(lease);
             data = rest;
         }
-        Ok(leases)
+        Some(leases)
     }
 }
