@@ -72,7 +72,7 @@ fn header_value<'a>(name: &str, value: &'a str) -> HeaderType<'a> {
 /// Returns whether a header's value is a list of addresses.
 fn has_addresses(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    let name = name.strip_prefix("resent-").unwrap_or(&name);
+    let name = name.trim_prefix("resent-");
     matches!(name, "from" | "to" | "cc" | "bcc" | "sender" | "reply-to")
 }
 
@@ -84,22 +84,22 @@ fn address<'a>(Mailbox { name, address }: Mailbox) -> Address<'a> {
 pub(super) mod tests {
     use alloc::{format, string::ToString as _};
 
-    use mail_parser::{Message, MessageParser, MimeHeaders as _};
+    use mail_parser::{HeaderForm, MessageParser};
     use proptest::prelude::*;
 
     use super::*;
 
     /// Returns the decoded headers of a mail as lines, and the type and decoded text of each part.
     pub(in super::super) fn decode(mail: &[u8]) -> (Vec<String>, Vec<(String, String)>) {
-        let parser = MessageParser::new().with_mime_headers().default_header_text();
-        let Message { parts, .. } = parser.parse(mail).expect("a message");
-        let headers = parts[0].headers.iter().map(|header| {
-            format!("{}: {}", header.name, header.value.as_text().unwrap_or_default())
+        let message = MessageParser::new().parse(mail).expect("a message");
+        let headers = message.headers().iter().map(|header| {
+            let text = header.parse_as(HeaderForm::Text);
+            format!("{}: {}", header.name(), text.value().as_text().unwrap_or_default())
         });
-        let bodies = parts.iter().map(|part| {
+        let bodies = message.parts().map(|part| {
             let media_type = part.content_type().expect("every part has a type");
             let subtype = media_type.subtype().unwrap_or_default();
-            let text = part.text_contents().unwrap_or_default();
+            let text = part.text().unwrap_or_default();
             (format!("{}/{subtype}", media_type.ctype()), text.to_string())
         });
         (headers.collect(), bodies.collect())

@@ -4,6 +4,7 @@ use alloc::{
     vec,
     vec::Vec,
 };
+use core::assert_matches;
 
 use campana_base::time::Timestamp;
 use campana_client::{
@@ -73,10 +74,12 @@ fn mail(job: &Job) -> (Vec<String>, Vec<String>) {
 }
 
 /// Decodes an email, masks the values that differ between emails, and sorts the headers.
+/// `Content-Type` differs in its boundary, and the first part has its type.
 fn normalized(content: &[u8]) -> (Vec<String>, Vec<(String, String)>) {
     let (mut headers, parts) = decode(content);
     for header in &mut headers {
-        if let Some((name @ ("Date" | "Message-ID"), _)) = header.split_once(": ") {
+        if let Some((name @ ("Date" | "Message-ID" | "Content-Type"), _)) = header.split_once(": ")
+        {
             *header = name.into();
         }
     }
@@ -216,7 +219,7 @@ fn a_refused_login_is_not_repeated_at_once() {
         };
         if is_tried {
             let step = attempt.step(job, refused());
-            assert!(matches!(step, Step::Done(Outcome::Retry { .. })), "{step:?}");
+            assert_matches!(step, Step::Done(Outcome::Retry { .. }));
             memory = attempt.kept().memory.clone().map(alloc::sync::Arc::new).expect("learned");
         }
         is_tried
@@ -315,7 +318,7 @@ fn the_session_result_decides_the_outcome() {
     session(attempt.step(&job, SessionInput::Start));
     let response = HttpResponse { status: 250, ..HttpResponse::default() };
     let step = attempt.step(&job, SessionInput::Sent(Ok(response)));
-    assert!(matches!(step, Step::Done(Outcome::Delivered)), "{step:?}");
+    assert_matches!(step, Step::Done(Outcome::Delivered));
     for kind in [SendErrorKind::Connection, SendErrorKind::Timeout] {
         let mut attempt = begun.clone();
         session(attempt.step(&job, SessionInput::Start));
@@ -334,7 +337,7 @@ fn login_line(config: EmailConfig, files: &[&str], offers: &str) -> String {
     let mut attempt = attempt();
     let mut step = attempt.step(&job, SessionInput::Start);
     for content in files {
-        assert!(matches!(step, Step::Read(_)), "{step:?}");
+        assert_matches!(step, Step::Read(_));
         step = attempt.step(&job, SessionInput::File(Ok(content.as_bytes().to_vec())));
     }
     let mut session = session(step);
