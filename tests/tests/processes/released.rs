@@ -3,13 +3,13 @@
 //! Records expire and notifications repeat, so each sample is opened at the time of its recording.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs,
     os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
     process::Command,
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use campana_core::time::{
@@ -19,16 +19,18 @@ use campana_core::time::{
 use campana_host::clock;
 use campana_tests::{
     drivers::{Ctl, Launcher, Output, Program},
+    mock::{self, Tls},
     shim::Shim,
 };
 use campana_yaml::Node;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 campana_tests::on_both! {
     data_of_released_versions_loads_completely,
     released_on_call_records_load_completely,
     released_overrides_load_completely,
     released_deltas_load_completely,
+    released_old_pages_responders_and_senders_load_completely,
 }
 
 /// How long to wait for unexpected notifications from restored groups.
@@ -72,7 +74,7 @@ fn get(program: &Program, name: &str) -> Value {
 fn data_of_released_versions_loads_completely(executable: &Path) {
     for end in ["clean", "crashed"] {
         let sample = format!("{end}.tar.gz");
-        for release in releases_with(&sample, 9) {
+        for release in releases_with(&sample, 10) {
             open(executable, &release.join(&sample), &release.join(format!("{end}.json")));
         }
     }
@@ -80,7 +82,7 @@ fn data_of_released_versions_loads_completely(executable: &Path) {
 
 #[test]
 fn a_released_bundle_exports_the_same_history() {
-    for release in releases_with("sample.campana", 8) {
+    for release in releases_with("sample.campana", 9) {
         let expected = events(&fs::read(release.join("history.jsonl")).expect("it is there"));
         assert_exports(&release, "--history=sample.campana", &expected);
     }
@@ -107,7 +109,7 @@ fn assert_exports(directory: &Path, source: &str, expected: &Value) {
 #[test]
 fn the_api_keeps_its_released_operations_and_fields() {
     let current = api_items(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/web/src/api"));
-    for release in releases_with("openapi.yaml", 6) {
+    for release in releases_with("openapi.yaml", 7) {
         let released = api_items(&release);
         assert!(released.contains("/paths//whoami/get/responses/200"), "{released:#?}");
         assert_eq!(Vec::from_iter(released.difference(&current)), [""; 0]);
@@ -139,7 +141,7 @@ const WITH_EXTENSIONS: [&str; 2] =
     ["--config.file=config.yml", "--config.extensions-file=extensions.yml"];
 
 fn released_on_call_records_load_completely(executable: &Path) {
-    for release in releases_with("on-call.tar.gz", 7) {
+    for release in releases_with("on-call.tar.gz", 8) {
         let sample = release.join("on-call.tar.gz");
         let (program, directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("on-call.json"));
@@ -157,7 +159,7 @@ fn released_on_call_records_load_completely(executable: &Path) {
 
 /// The sample has an override, an alert that has paged its person, and a failed heartbeat.
 fn released_overrides_load_completely(executable: &Path) {
-    for release in releases_with("schedules.tar.gz", 6) {
+    for release in releases_with("schedules.tar.gz", 7) {
         let sample = release.join("schedules.tar.gz");
         let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("schedules.json"));
@@ -175,7 +177,7 @@ fn released_overrides_load_completely(executable: &Path) {
 
 /// The sample has changed annotations and configurations, and an alert that was escalated by hand.
 fn released_deltas_load_completely(executable: &Path) {
-    for release in releases_with("deltas.tar.gz", 5) {
+    for release in releases_with("deltas.tar.gz", 6) {
         let sample = release.join("deltas.tar.gz");
         let recorded = read_json(&release.join("deltas.json"));
         assert_exports(unpack(&sample).path(), "--history=data", &recorded["history"]);
@@ -186,6 +188,51 @@ fn released_deltas_load_completely(executable: &Path) {
             (it["fingerprint"].as_str().expect("a string"), it["annotations"]["text"].clone())
         });
         assert_eq!(Value::from_iter(texts), recorded["alerts"]);
+    }
+}
+
+/// The sample has an old page of the alert `Short` for a webhook, the alert `Down` for which the
+/// receiver `network` was paged by hand, and two failed senders of a heartbeat.
+fn released_old_pages_responders_and_senders_load_completely(executable: &Path) {
+    for release in releases_with("teams.tar.gz", 1) {
+        let sample = release.join("teams.tar.gz");
+        let directory = unpack(&sample);
+        // A proxy on a free port receives the webhook, whose recorded URL stays as it is.
+        let proxy = mock::Server::start(Tls::None, |_| mock::response("200 OK", "", ""));
+        let config_file = directory.path().join("config.yml");
+        let mut config = read_json(&config_file);
+        config["global"] =
+            json!({"http_config": {"proxy_url": format!("http://{}", proxy.address())}});
+        fs::write(config_file, config.to_string()).expect("the directory is writable");
+        let program = start_in(executable, directory.path(), &WITH_EXTENSIONS);
+
+        let end = Instant::now() + Duration::from_secs(30);
+        while proxy.received().len() < 2 {
+            assert!(Instant::now() < end, "the old page is lost: {:#?}", program.log());
+            thread::sleep(Duration::from_millis(20));
+        }
+        assert_nothing_is_sent(&program, &sample);
+        let summarize = |request: &mock::Received| {
+            let body: Value = serde_json::from_str(&request.body).expect("JSON");
+            json!([body["status"], body["commonLabels"]["alertname"]])
+        };
+        let summaries = Value::from_iter(proxy.received().iter().map(summarize));
+        assert_eq!(summaries, json!([["firing", "Short"], ["resolved", "Short"]]));
+
+        let alerts = get(&program, "alerts");
+        let mut label_sets =
+            Vec::from_iter(alerts.as_array().expect("a list").iter().map(|alert| {
+                let labels = alert["labels"].as_object().expect("an object");
+                json!(Vec::from_iter(BTreeMap::from_iter(labels)))
+            }));
+        label_sets.sort_by_key(Value::to_string);
+        assert_eq!(Value::from(label_sets), read_json(&release.join("teams.json")));
+
+        let end_of_alert = utc_millis(last_write(unpack(&sample).path()));
+        let resolution = json!([{"labels": {"alertname": "Down"}, "endsAt": end_of_alert}]);
+        let response = program.request("POST", "/api/v2/alerts", resolution.to_string().as_bytes());
+        assert_eq!(response.expect("a response").status, 200);
+        program.wait_lines(&["msg=notification", "receiver=network", "status=resolved"]);
     }
 }
 
@@ -213,10 +260,15 @@ pub(crate) fn clock_just_after(time: Timestamp) -> Shim {
 
 fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile::TempDir) {
     let directory = unpack(sample);
+    (start_in(executable, directory.path(), flags), directory)
+}
+
+/// Starts a server on an unpacked sample.
+fn start_in(executable: &Path, directory: &Path, flags: &[&str]) -> Program {
     // The server maps the shim's control file at startup, so its clock outlives `shim`.
-    let shim = clock_just_after(last_write(directory.path()));
-    let launcher = shim.apply(Launcher::new(executable, &directory), directory.path()).flags(flags);
-    (launcher.flags(["--data.retention=876000h", "--dispatch.warm-up=0s"]).start(), directory)
+    let shim = clock_just_after(last_write(directory));
+    let launcher = shim.apply(Launcher::new(executable, directory), directory).flags(flags);
+    launcher.flags(["--data.retention=876000h", "--dispatch.warm-up=0s"]).start()
 }
 
 fn open(executable: &Path, sample: &Path, recorded: &Path) {
@@ -236,7 +288,7 @@ fn open(executable: &Path, sample: &Path, recorded: &Path) {
     let metrics = program.request("GET", "/metrics", b"").expect("a response").body;
     let metrics = String::from_utf8_lossy(&metrics);
     let read = |release: &PathBuf| fs::read_to_string(release.join("metrics")).expect("text");
-    let released: String = releases_with("metrics", 8).iter().map(read).collect();
+    let released: String = releases_with("metrics", 9).iter().map(read).collect();
     for name in released.lines() {
         assert!(metrics.contains(&format!("# TYPE {name} ")), "the metric {name} is missing");
     }
