@@ -284,7 +284,7 @@ impl Share {
     pub(crate) fn grow(&mut self, bytes: usize) -> bool {
         let more = charge(self.bytes + bytes) - charge(self.bytes);
         let fits = |used: usize| Some(used + more).filter(|sum| *sum <= BODIES_BYTES_MAX);
-        let has = self.budget.0.fetch_update(Relaxed, Relaxed, fits).is_ok();
+        let has = self.budget.0.try_update(Relaxed, Relaxed, fits).is_ok();
         self.bytes += if has { bytes } else { 0 };
         has
     }

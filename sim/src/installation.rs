@@ -123,7 +123,7 @@ impl Installation {
 
 fn join([main, extensions]: &[String; 2]) -> String {
     let joined = join_extensions(main.as_bytes(), "extensions.yml", extensions.as_bytes());
-    String::from_utf8_lossy(&joined).into_owned()
+    String::from_utf8_lossy_owned(joined)
 }
 
 fn matching(alertname: &str) -> Value {

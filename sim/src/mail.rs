@@ -37,7 +37,7 @@ struct Server {
 impl Server {
     fn receive(&mut self, bytes: &[u8]) {
         if self.is_in_mail {
-            self.content = bytes.strip_suffix(b".\r\n").unwrap_or(bytes).to_vec();
+            self.content = bytes.trim_suffix(b".\r\n").to_vec();
             self.is_in_mail = false;
             self.reply = format!("{} so be it\r\n", self.code);
             return;

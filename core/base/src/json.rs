@@ -140,7 +140,7 @@ pub fn write_packed(out: &mut Vec<u8>, packed: &[u8]) {
         return write_plain(out, packed);
     }
     let mut next = b'{';
-    let texts = packed.strip_suffix(&[END]).unwrap_or(packed);
+    let texts = packed.trim_suffix(&[END]);
     for (i, text) in texts.split(|&byte| byte == END).enumerate() {
         out.push(next);
         write_bytes(out, text);

@@ -4,7 +4,7 @@
 pub mod export;
 pub mod invisible;
 
-use alloc::{borrow::Cow, string::String, vec::Vec};
+use alloc::{borrow::Cow, string::String};
 
 /// Decodes text and strips its byte-order mark.
 ///
@@ -12,26 +12,19 @@ use alloc::{borrow::Cow, string::String, vec::Vec};
 /// The bytes are not valid text; the error is the length of the valid prefix (0 for UTF-16).
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, usize> {
     match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [0xff, 0xfe, rest @ ..] => String::from_utf16le(rest).map(Cow::Owned).map_err(|_| 0),
+        [0xfe, 0xff, rest @ ..] => String::from_utf16be(rest).map(Cow::Owned).map_err(|_| 0),
         _ => {
             let text = core::str::from_utf8(bytes).map_err(|error| error.valid_up_to())?;
-            Ok(Cow::Borrowed(text.strip_prefix('\u{feff}').unwrap_or(text)))
+            Ok(Cow::Borrowed(text.trim_prefix('\u{feff}')))
         }
-    }
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Cow<'_, str>, usize> {
-    let (pairs, rest) = bytes.as_chunks();
-    let units: Vec<u16> = pairs.iter().map(|pair| unit(*pair)).collect();
-    match String::from_utf16(&units) {
-        Ok(text) if rest.is_empty() => Ok(Cow::Owned(text)),
-        _ => Err(0),
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use alloc::vec::Vec;
+
     use proptest::prelude::*;
 
     use super::*;

@@ -1,6 +1,7 @@
 //! Which notifications share an endpoint and a rate limit, and which responses are a rate limit.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
+use core::assert_matches;
 use core::time::Duration;
 
 use campana_base::time::Timestamp;
@@ -231,8 +232,5 @@ fn wechat_limits_messages_as_well_as_tokens() {
     attempt.step(&job, SessionInput::Start);
     attempt.step(&job, ok(r#"{"access_token":"t"}"#));
     let step = attempt.step(&job, ok(r#"{"errcode":45009}"#));
-    assert!(
-        matches!(step, Step::Done(Outcome::Retry { cause: Cause::RateLimited, .. })),
-        "{step:?}"
-    );
+    assert_matches!(step, Step::Done(Outcome::Retry { cause: Cause::RateLimited, .. }));
 }

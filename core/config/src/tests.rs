@@ -1,5 +1,3 @@
-use alloc::string::ToString as _;
-
 use campana_integrations::Kind;
 
 use super::{source::CONFIG_BYTES_MAX, *};

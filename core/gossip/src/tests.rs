@@ -58,14 +58,14 @@ fn a_crash_is_found_within_the_bounds_and_not_before() {
         let crash = net.now();
         net.crash(2);
         net.run(s(12));
-        for node in 0..2 {
-            let found = net.nodes[node].left_at(2).expect("found").since(crash);
+        for node in &net.nodes[..2] {
+            let found = node.left_at(2).expect("found").since(crash);
             // The next probe of the node (at most two ticks and a skipped one), its interval, and
             // 4 s of suspicion; the interval is longer if the health score rose.
             assert!(found >= s(5) && found <= s(10), "seed {seed}: {found:?}");
-            assert_eq!(net.nodes[node].cluster.failed_peers(), 1);
-            assert_eq!(net.nodes[node].cluster.member_count(), 2);
-            assert_eq!(net.nodes[node].left.len(), 1);
+            assert_eq!(node.cluster.failed_peers(), 1);
+            assert_eq!(node.cluster.member_count(), 2);
+            assert_eq!(node.left.len(), 1);
         }
     }
 }
@@ -174,14 +174,10 @@ fn a_leaving_member_is_removed_at_once() {
     net.drain(3);
     net.run(s(2));
     assert_eq!(net.nodes[3].departed, Some(true));
-    for node in 0..3 {
-        let left = net.nodes[node].left_at(3).expect("the leave was announced").since(now);
+    for node in &net.nodes[..3] {
+        let left = node.left_at(3).expect("the leave was announced").since(now);
         assert!(left < s(1), "{left:?}");
-        assert_eq!(
-            net.nodes[node].cluster.failed_peers(),
-            1,
-            "as in Alertmanager, it is still tried"
-        );
+        assert_eq!(node.cluster.failed_peers(), 1, "as in Alertmanager, it is still tried");
     }
     assert_eq!(net.nodes[3].cluster.position(), 3, "not among the members");
 }

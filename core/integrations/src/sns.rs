@@ -474,7 +474,7 @@ fn request(
     let host = split_userinfo(authority).1.to_ascii_lowercase();
     // Clients omit the default port from the `Host` header, which is signed.
     let usual = if scheme == "https" { ":443" } else { ":80" };
-    let host = host.strip_suffix(usual).unwrap_or(&host);
+    let host = host.trim_suffix(usual);
     let path = if path.is_empty() { "/" } else { path };
     let body = encode(form).into_bytes();
     let attempt = format!("attempt={attempt}; max={TRIES_MAX}");

@@ -337,7 +337,7 @@ fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     let code = json["error_code"].as_u64().and_then(|code| u16::try_from(code).ok());
     let code = code.unwrap_or(response.status);
     let description = json["description"].as_str().unwrap_or("no reason given");
-    let description = description.strip_prefix("Bad Request: ").unwrap_or(description);
+    let description = description.trim_prefix("Bad Request: ");
     let description = shorten(context.hide(description), ERROR_DETAIL_BYTES_MAX);
     let retry_after = json["parameters"]["retry_after"].as_u64().map(Duration::from_secs);
     Outcome::Retry {

@@ -323,6 +323,7 @@ impl Service for WechatConfig {
 #[cfg(test)]
 mod tests {
     use alloc::vec;
+    use core::assert_matches;
 
     use campana_base::time::rfc3339::parse_api;
     use campana_client::{SendError, SendErrorKind, SessionInput};
@@ -361,7 +362,7 @@ mod tests {
     fn rejected_recipients_are_reported_although_the_message_was_sent() {
         let (job, mut attempt) = sending();
         let step = attempt.step(&job, ok(r#"{"errcode":0,"invaliduser":"bob","invalidtag":""}"#));
-        assert!(matches!(step, Step::Done(Outcome::Delivered)), "{step:?}");
+        assert_matches!(step, Step::Done(Outcome::Delivered));
         let expected = "WeChat did not notify some recipients: invaliduser: bob";
         assert_eq!(attempt.unreached(), [expected]);
     }
@@ -371,7 +372,7 @@ mod tests {
         let (job, mut attempt) = sending();
         let broken = SendError { kind: SendErrorKind::Connection, message: "EOF".into() };
         let step = attempt.step(&job, SessionInput::Sent(Err(broken)));
-        assert!(matches!(step, Step::Done(Outcome::Retry { .. })), "{step:?}");
+        assert_matches!(step, Step::Done(Outcome::Retry { .. }));
         let now = parse_api("2024-03-01T00:00:02Z").expect("a time").at;
         let kept = attempt.kept().memory.as_ref().and_then(|memory| memory.recall(TOKEN, now));
         assert_eq!(kept.map(Secret::expose), Some("tok"));

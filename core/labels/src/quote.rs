@@ -47,7 +47,7 @@ pub fn quote(text: &str) -> String {
 ///
 /// Returns `None` if the literal is malformed, or if its escapes produce invalid UTF-8.
 pub fn unquote(literal: &str) -> Option<String> {
-    let mut rest = literal.strip_prefix('"')?.strip_suffix('"')?;
+    let mut rest = literal.strip_circumfix('"', '"')?;
     let mut out = Vec::with_capacity(rest.len());
     while let Some(at) = memchr::memchr3(b'\\', b'"', b'\n', rest.as_bytes()) {
         out.extend_from_slice(&rest.as_bytes()[..at]);

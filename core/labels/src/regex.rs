@@ -298,7 +298,7 @@ fn anchor(pattern: &str) -> String {
 
 /// Removes the anchors that the matchers of `match_re` have in their text.
 fn unanchor(pattern: &str) -> &str {
-    pattern.strip_prefix("^(?:").and_then(|it| it.strip_suffix(")$")).unwrap_or(pattern)
+    pattern.strip_circumfix("^(?:", ")$").unwrap_or(pattern)
 }
 
 /// Compiles `parsed`, the parse result of `whole`, within the limits of depth and size.

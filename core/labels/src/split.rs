@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 /// followed by `=`.
 pub fn split_labels(text: &str) -> Vec<&str> {
     let text = text.trim();
-    let text = text.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).unwrap_or(text);
+    let text = text.strip_circumfix('{', '}').unwrap_or(text);
     let is_separator = |c: char| c == ',' || c.is_whitespace();
     let (mut all, mut from) = (Vec::new(), 0);
     let (mut is_quoted, mut is_escaped) = (false, false);

@@ -41,7 +41,7 @@ pub fn digest_key(failed: &str) -> String {
 /// Returns the failed receiver of a digest's group key, with special characters still escaped.
 pub fn failed_receiver(group_key: &str) -> Option<&str> {
     let labels = group_key.strip_prefix(PREFIX)?;
-    labels.strip_prefix("{undelivered=\"")?.strip_suffix(" was not reached\"}")
+    labels.strip_circumfix("{undelivered=\"", " was not reached\"}")
 }
 
 /// Returns the least key of a digest. Keys are sorted by group key, so the others follow it without

@@ -187,7 +187,7 @@ impl View {
         let route = self.config.tree.route(group.route);
         let times = self.log_entries(group).into_iter().filter_map(|(_, entry)| entry);
         let Some(first) = times.map(|entry| entry.timestamp).min() else {
-            return Some(next).filter(|_| group.flushes == 0);
+            return (group.flushes == 0).then_some(next);
         };
         let due = first + route.repeat_interval;
         if due <= next {

@@ -68,8 +68,8 @@ pub fn excerpt(
         copy.open(since, &earlier, state)?;
         copy.file(file, earlier.len())?;
     }
-    for file in first.map_or(0, |file| file + 1)..history.spans.len() {
-        copy.files.push((history.spans[file].began.as_micros(), Writer::default()));
+    for (file, span) in history.spans.iter().enumerate().skip(first.map_or(0, |file| file + 1)) {
+        copy.files.push((span.began.as_micros(), Writer::default()));
         copy.file(file, 0)?;
     }
     let files = copy.files.into_iter().zip(1..).map(|((began, mut writer), number)| {

@@ -423,7 +423,7 @@ fn element_value<'a>(
         | Element::ZeroMinute
         | Element::ZeroSecond
         | Element::ZeroDay => number(text, 2, 2)?,
-        Element::UnderDay => number(text.strip_prefix(' ').unwrap_or(text), 1, 2)?,
+        Element::UnderDay => number(text.trim_prefix(' '), 1, 2)?,
         Element::ZeroYearDay => number(text, 3, 3)?,
         Element::UnderYearDay => {
             let trimmed = text.trim_start_matches(' ');

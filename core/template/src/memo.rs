@@ -36,7 +36,7 @@ impl<T: Clone, const WEIGHT_MAX: usize> Memo<T, WEIGHT_MAX> {
         }
         let (value, weight) = compute();
         let add = |sum: usize| sum.checked_add(weight).filter(|it| *it <= WEIGHT_MAX);
-        if self.weight.fetch_update(Relaxed, Relaxed, add).is_ok() {
+        if self.weight.try_update(Relaxed, Relaxed, add).is_ok() {
             let entry =
                 Entry { source: source.into(), value: value.clone(), children: Default::default() };
             // If another thread has taken the slot, the next use stores the value.

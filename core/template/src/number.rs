@@ -108,7 +108,7 @@ fn set_complex(number: &mut Number, real: f64, imaginary: f64) {
 fn parse_int(text: &str) -> Option<i64> {
     let (negative, magnitude) = match text.strip_prefix('-') {
         Some(rest) => (true, rest),
-        None => (false, text.strip_prefix('+').unwrap_or(text)),
+        None => (false, text.trim_prefix('+')),
     };
     let magnitude = parse_uint(magnitude)?;
     if negative { 0_i64.checked_sub_unsigned(magnitude) } else { i64::try_from(magnitude).ok() }
@@ -147,7 +147,7 @@ fn without_underscores(digits: &str, prefixed: bool) -> Option<String> {
 pub(super) fn parse_float(text: &str) -> Option<f64> {
     let (sign, magnitude) = match text.strip_prefix('-') {
         Some(rest) => (-1.0, rest),
-        None => (1.0, text.strip_prefix('+').unwrap_or(text)),
+        None => (1.0, text.trim_prefix('+')),
     };
     if let Some(hex) = magnitude.strip_prefix("0x").or_else(|| magnitude.strip_prefix("0X")) {
         return hex_float(&hex.to_ascii_lowercase()).map(|value| sign * value);

@@ -27,7 +27,7 @@ pub(super) fn unquote(literal: &str) -> Option<String> {
     if let Some(raw) = literal.strip_prefix('`') {
         return Some(raw.strip_suffix('`')?.replace('\r', ""));
     }
-    let mut rest = literal.strip_prefix('"')?.strip_suffix('"')?;
+    let mut rest = literal.strip_circumfix('"', '"')?;
     let mut out = Vec::with_capacity(rest.len());
     while !rest.is_empty() {
         let (unit, after) = unquote_char(rest, '"')?;

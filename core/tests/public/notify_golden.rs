@@ -237,7 +237,7 @@ fn request(out: &mut String, exchange: &Exchange) {
         writeln!(out, "> within {timeout:?}").unwrap();
     }
     match std::str::from_utf8(&exchange.body) {
-        Ok(body) => writeln!(out, "{}", body.strip_suffix('\n').unwrap_or(body)).unwrap(),
+        Ok(body) => writeln!(out, "{}", body.trim_suffix('\n')).unwrap(),
         Err(_) => writeln!(out, "{:?}", exchange.body).unwrap(),
     }
 }

@@ -129,7 +129,7 @@ fn int(text: &str) -> Option<i128> {
 /// `[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?`
 fn is_float(text: &str) -> bool {
     let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
-    let mut rest = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let mut rest = text.trim_prefix(['-', '+']);
     let whole = digits(rest);
     rest = &rest[whole..];
     if let Some(fraction) = rest.strip_prefix('.') {
@@ -142,7 +142,7 @@ fn is_float(text: &str) -> bool {
         return false;
     }
     let Some(exponent) = rest.strip_prefix(['e', 'E']) else { return rest.is_empty() };
-    let exponent = exponent.strip_prefix(['-', '+']).unwrap_or(exponent);
+    let exponent = exponent.trim_prefix(['-', '+']);
     !exponent.is_empty() && digits(exponent) == exponent.len()
 }
 
@@ -181,7 +181,7 @@ fn is_time(text: &str) -> bool {
 /// Returns whether a scalar is a YAML 1.1 base-60 number (`9:30`). These are never read as numbers,
 /// but are quoted on output for parsers that would.
 pub(super) fn is_base60(text: &str) -> bool {
-    let body = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let body = text.trim_prefix(['-', '+']);
     let (body, fraction) = body.split_once('.').unwrap_or((body, ""));
     let mut parts = body.split(':');
     let first = parts.next().unwrap_or_default();

@@ -51,7 +51,8 @@ enum Sender {
     Http2(http2::SendRequest<Full<Bytes>>),
 }
 
-type SendResult = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
+type SendError = TrySendError<Request<Full<Bytes>>>;
+type SendResult = Result<Response<Incoming>, SendError>;
 
 impl Link {
     pub(super) async fn http1(stream: Box<dyn Stream>) -> hyper::Result<Self> {
@@ -101,7 +102,7 @@ impl Link {
         &mut self,
         request: Request<Full<Bytes>>,
         at: Option<Instant>,
-    ) -> SendResult {
+    ) -> Result<Response<Incoming>, Box<SendError>> {
         self.patience.begin(at);
         let response: Pin<Box<dyn Future<Output = SendResult> + Send>> = match &mut self.sender {
             Sender::Http1(sender) => Box::pin(sender.try_send_request(request)),
@@ -110,7 +111,7 @@ impl Link {
         let mut response = pin!(response);
         poll_fn(|cx| {
             self.poll_connection(cx);
-            response.as_mut().poll(cx)
+            response.as_mut().poll(cx).map_err(Box::new)
         })
         .await
     }

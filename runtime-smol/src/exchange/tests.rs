@@ -199,7 +199,7 @@ fn tls_server(executor: &'static Executor<'static>) -> String {
     let listener = Async::<TcpListener>::bind(([127, 0, 0, 1], 0)).expect("a port");
     let port = listener.get_ref().local_addr().expect("bound").port();
     let serve = async move {
-        for number in 0.. {
+        for number in 0..=u32::MAX {
             let (stream, _) = listener.accept().await.expect("a client");
             let stream = acceptor.accept(stream).await.expect("a handshake");
             let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2);

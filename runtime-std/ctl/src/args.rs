@@ -137,7 +137,7 @@ pub(crate) fn annotations(session: &Session) -> Result<Pairs, Failure> {
             text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or_else(|| {
                 format!("annotations must be specified as key=value pairs: {}", quote(text))
             })?;
-        let value = match value.strip_prefix('"').and_then(|v| v.strip_suffix('"')) {
+        let value = match value.strip_circumfix('"', '"') {
             Some(_) => {
                 campana_core::label::quote::unquote(value).unwrap_or_else(|| value.to_owned())
             }

@@ -147,7 +147,7 @@ impl Client {
         if status == 200 {
             return Ok(bytes);
         }
-        let body = String::from_utf8_lossy(&bytes).into_owned();
+        let body = String::from_utf8_lossy_owned(bytes);
         let path = path.split('?').next().unwrap_or(path);
         Response { status, body, headers, url }.check(&format!("GET {path}"))?;
         Ok(Vec::new())

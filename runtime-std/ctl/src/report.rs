@@ -102,7 +102,7 @@ fn from_server(
         query.push("format", format);
         query.push("limit", &limit.to_string());
         let body = client.download(&format!("/history/report{query}"));
-        body.map(|it| String::from_utf8_lossy(&it).into_owned())
+        body.map(String::from_utf8_lossy_owned)
     };
     Ok(match session.output_format() {
         _ if session.switch("csv") => fetch("csv", usize::MAX)?,

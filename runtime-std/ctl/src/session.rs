@@ -199,7 +199,7 @@ impl Session {
 
     /// Returns whether the binary was invoked as `amtool`, and so must behave like it.
     pub(crate) fn is_amtool(&self) -> bool {
-        self.program.strip_suffix(".exe").unwrap_or(&self.program) == "amtool"
+        self.program.trim_suffix(".exe") == "amtool"
     }
 
     /// Rejects matchers with characters that only look like those of the matcher syntax. As

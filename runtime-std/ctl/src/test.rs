@@ -82,7 +82,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
 
 fn coverage_minimum(session: &Session) -> Result<Option<f64>, Failure> {
     let Some(text) = session.given("coverage-min") else { return Ok(None) };
-    match text.strip_suffix('%').unwrap_or(text).parse() {
+    match text.trim_suffix('%').parse() {
         Ok(percent) if (0.0..=100.0).contains(&percent) => Ok(Some(percent)),
         _ => Err(format!("--coverage-min: {text:?} is not a percentage from 0 to 100")),
     }

@@ -100,7 +100,7 @@ fn split(address: &str) -> io::Result<(&str, &str)> {
     let address = if address.is_empty() { ":" } else { address };
     let (host, port) =
         address.rsplit_once(':').ok_or_else(|| invalid("missing port in address"))?;
-    Ok((host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host), port))
+    Ok((host.strip_circumfix('[', ']').unwrap_or(host), port))
 }
 
 fn port_number(port: &str) -> io::Result<u16> {

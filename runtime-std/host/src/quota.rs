@@ -19,7 +19,7 @@ impl Quota {
 
     /// Reserves an amount, if that much is left.
     pub(crate) fn reserve(&self, amount: usize) -> Option<Reservation> {
-        self.0.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(amount)).ok()?;
+        self.0.try_update(Relaxed, Relaxed, |left| left.checked_sub(amount)).ok()?;
         Some(Reservation(self.clone(), amount))
     }
 }

@@ -34,7 +34,7 @@ pub fn io_message(e: &io::Error) -> String {
 /// Returns the error for a failed DNS lookup.
 pub fn lookup(host: &str, port: u16, e: &io::Error) -> SendError {
     let text = io_message(e);
-    let cause = text.strip_prefix("failed to lookup address information: ").unwrap_or(&text);
+    let cause = text.trim_prefix("failed to lookup address information: ");
     connection(format!("dial tcp {}: lookup failed: {cause}", endpoint(host, port)))
 }
 

@@ -23,7 +23,7 @@ pub fn local() -> Result<LocalZone, String> {
         return from_file(path).ok_or_else(|| format!("{LOCALTIME} is not a time zone file"));
     };
     let value = value.to_string_lossy();
-    let name = value.strip_prefix(':').unwrap_or(&value);
+    let name = value.trim_prefix(':');
     // An absolute path replaces the directory.
     let zone = LocalZone::parse(name).or_else(|| from_file(&Path::new(ZONEINFO).join(name)));
     zone.ok_or_else(|| format!("TZ={value:?} is not a zone name, a POSIX rule or a time zone file"))
@@ -44,7 +44,7 @@ fn from_file(path: &Path) -> Option<LocalZone> {
 }
 
 fn footer(file: &[u8]) -> Option<LocalZone> {
-    let body = file.strip_prefix(b"TZif")?.strip_suffix(b"\n")?;
+    let body = file.strip_circumfix(b"TZif", b"\n")?;
     let rule = body.rsplit(|byte| *byte == b'\n').next().filter(|rule| !rule.is_empty())?;
     LocalZone::parse(str::from_utf8(rule).ok()?)
 }

@@ -82,7 +82,7 @@ fn file(schedule: &Schedule, config: &Config) -> String {
         let main = schedule.main_file(config, |it| url(schedule, it));
         let more = schedule.extensions_file(config);
         let joined = join_extensions(main.as_bytes(), "extensions.yml", more.as_bytes());
-        if more.is_empty() { main } else { String::from_utf8_lossy(&joined).into_owned() }
+        if more.is_empty() { main } else { String::from_utf8_lossy_owned(joined) }
     })
 }
 

@@ -63,7 +63,7 @@ fn call<'a>(message_bytes: usize, mut chunks: impl Iterator<Item = &'a [u8]>) {
                 call.feed(chunk);
             }
             IoRequest::Write(bytes) => {
-                let mut frames = bytes.strip_prefix(PREFACE).unwrap_or(&bytes).to_vec();
+                let mut frames = bytes.trim_prefix(PREFACE).to_vec();
                 while Frame::take(&mut frames).expect("frames within the size limit").is_some() {}
                 assert!(frames.is_empty(), "the call writes an incomplete frame");
             }

@@ -240,7 +240,7 @@ fn campana_specific_features_are_in_the_manual() {
     let api = program.request("GET", "/api/v2/openapi.yaml", b"").expect("a response").text();
     let endpoints: BTreeSet<String> = api
         .lines()
-        .filter_map(|line| line.strip_prefix("  /")?.strip_suffix(':'))
+        .filter_map(|line| line.strip_circumfix("  /", ':'))
         .map(|path| format!("/api/v2/{path}"))
         .collect();
     let inherited =

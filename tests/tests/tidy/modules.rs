@@ -98,7 +98,7 @@ fn heads(rest: &str, used: &mut Vec<String>) {
     let inside = &rest[1..after_closing(rest, 0) - 1];
     let mut depth = 0usize;
     let mut start = 0;
-    for (place, byte) in inside.bytes().chain([b',']).enumerate() {
+    for (place, byte) in inside.bytes().chain(*b",").enumerate() {
         match byte {
             b'{' => depth += 1,
             b'}' => depth -= 1,

@@ -16,8 +16,7 @@ const FLOORS: [&str; 3] = ["facts", "stages", "components"];
 /// Returns the code of each module of the notifier, by its path from the root of the crate.
 fn modules() -> BTreeMap<String, String> {
     let all = sources().into_iter().filter_map(|source| {
-        let module =
-            source.path.strip_prefix("core/dispatch/src/")?.strip_suffix(".rs")?.replace('/', "::");
+        let module = source.path.strip_circumfix("core/dispatch/src/", ".rs")?.replace('/', "::");
         let is_own = module.starts_with(ROOT) && !module.ends_with("::tests");
         is_own.then_some((module, source.product))
     });

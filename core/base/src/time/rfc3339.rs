@@ -213,7 +213,7 @@ impl<'a> Scan<'a> {
     /// A zone as scripts print it; in minutes east. An abbreviation other than UTC or GMT is
     /// ambiguous, so it needs an offset before it.
     fn printed_zone(&mut self) -> Result<i16, ScanError<'a>> {
-        self.rest = self.rest.strip_prefix(b" ").unwrap_or(self.rest);
+        self.rest = self.rest.trim_prefix(b" ");
         let offset = match self.rest {
             b"UTC" | b"GMT" => 0,
             [sign @ (b'+' | b'-'), tens @ b'0'..=b'1', ones @ b'0'..=b'9'] => {

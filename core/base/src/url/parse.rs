@@ -154,7 +154,7 @@ fn check_host(host: &str, tail: &str) -> Result<(), UrlError> {
         (None, Some(at)) => host.split_at(at),
         (None, None) => (host, ""),
     };
-    let digits = port.strip_prefix(':').unwrap_or(port);
+    let digits = port.trim_prefix(':');
     if (!port.is_empty() && !port.starts_with(':')) || !digits.bytes().all(|b| b.is_ascii_digit()) {
         return Err(if tail.contains('@') {
             UrlError::PasswordAsPort

@@ -34,7 +34,7 @@ pub fn split_host_port(authority: &str, default: u16) -> Option<(&str, u16)> {
         None | Some("") => default,
         Some(port) => port.parse().ok()?,
     };
-    let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
+    let host = host.strip_circumfix('[', ']').unwrap_or(host);
     (!host.is_empty()).then_some((host, port))
 }
 

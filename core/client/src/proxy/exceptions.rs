@@ -73,7 +73,7 @@ impl Exception {
             },
             _ => (entry, None),
         };
-        let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
+        let host = host.strip_circumfix('[', ']').unwrap_or(host);
         if let Ok(address) = host.parse() {
             return Some(Self::Address(canonical(address), port));
         }

@@ -78,7 +78,7 @@ fn markup(body: &[u8]) -> Option<String> {
 /// Returns whether a text begins like "Please sign in", "Log in to X" or "Login - X".
 fn is_prompt(text: &str) -> bool {
     let text = text.trim();
-    let text = text.strip_prefix("please ").unwrap_or(text);
+    let text = text.trim_prefix("please ");
     PROMPTS.iter().filter_map(|prompt| text.strip_prefix(prompt)).any(|rest| {
         let rest = rest.trim_start();
         !rest.starts_with(char::is_alphanumeric)

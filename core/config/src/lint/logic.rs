@@ -92,9 +92,9 @@ fn values(matcher: &Matcher) -> Option<Vec<Arc<str>>> {
 
 /// Strips the anchors that `match_re` puts around an expression.
 fn bare(expression: &str) -> &str {
-    let inner = expression.strip_prefix("^(?:").and_then(|rest| rest.strip_suffix(")$"));
+    let inner = expression.strip_circumfix("^(?:", ")$");
     let expression = inner.unwrap_or(expression);
-    expression.strip_prefix('^').unwrap_or(expression).trim_end_matches('$')
+    expression.trim_prefix('^').trim_end_matches('$')
 }
 
 /// Formats the message for two matchers that exclude each other.

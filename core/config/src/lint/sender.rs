@@ -50,7 +50,7 @@ pub(super) fn check(twilio: &Node) -> Option<(Severity, String)> {
 
 /// Returns the digits of a number, which Twilio also accepts with punctuation.
 fn digits_of(text: &str) -> Option<String> {
-    let digits = text.strip_prefix('+').unwrap_or(text).replace([' ', '-', '.', '(', ')'], "");
+    let digits = text.trim_prefix('+').replace([' ', '-', '.', '(', ')'], "");
     digits.bytes().all(|byte| byte.is_ascii_digit()).then_some(digits)
 }
 

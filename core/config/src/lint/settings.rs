@@ -177,6 +177,6 @@ fn joined_list(place: &Place<'_>, text: &str) -> Option<(Severity, String)> {
 fn unquoted(text: &str) -> Option<&str> {
     let pairs = [('\'', '\''), ('"', '"'), ('`', '`'), ('“', '”'), ('‘', '’')];
     pairs.into_iter().find_map(|(open, close)| {
-        text.strip_prefix(open)?.strip_suffix(close).filter(|it| !it.contains(close))
+        text.strip_circumfix(open, close).filter(|it| !it.contains(close))
     })
 }

@@ -81,7 +81,7 @@ fn entry(out: &mut String, left: &str, right: &str) {
 /// binary reports the compatible Alertmanager version.
 pub fn version(program: &str) -> String {
     let build = Build::this();
-    let is_tool = program.strip_suffix(".exe").unwrap_or(program) == "amtool";
+    let is_tool = program.trim_suffix(".exe") == "amtool";
     let mut out = if is_alertmanager(program) || is_tool {
         format!(
             "{program}, version {} (branch: {}, revision: {})\n",

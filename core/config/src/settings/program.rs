@@ -15,7 +15,7 @@ const ALERTMANAGERS: [(&str, &str, &str); 2] = [
 
 /// Returns the default paths if `program` is one of Alertmanager's names.
 fn paths(program: &str) -> Option<(&'static str, &'static str)> {
-    let program = program.strip_suffix(".exe").unwrap_or(program);
+    let program = program.trim_suffix(".exe");
     let known = ALERTMANAGERS.iter().find(|(name, ..)| *name == program);
     known.map(|(_, config, data)| (*config, *data))
 }

@@ -156,5 +156,5 @@ fn refuse(text: &str, defect: Defect) -> UrlError {
 
 /// Decodes `%XX` escapes; `None` if one is invalid.
 fn decode(path: &str) -> Option<String> {
-    Some(String::from_utf8_lossy(&unescape(path, false).ok()?).into_owned())
+    Some(String::from_utf8_lossy_owned(unescape(path, false).ok()?))
 }

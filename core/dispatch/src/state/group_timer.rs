@@ -41,9 +41,6 @@ pub(super) fn timer(now: Now, group: &Group) -> GroupState {
 /// Returns an identifier of a group that is stable across restarts.
 pub fn mark(route: &Route, labels: &Labels) -> GroupMark {
     let parts = [route.key.as_bytes(), route.receiver.as_bytes(), labels.as_bytes()];
-    let mut hashes = [0; 24];
-    for (hash, part) in hashes.chunks_exact_mut(8).zip(parts) {
-        hash.copy_from_slice(&xxh64(part).to_le_bytes());
-    }
-    GroupMark(xxh64(&hashes))
+    let hashes = parts.map(|part| xxh64(part).to_le_bytes());
+    GroupMark(xxh64(hashes.as_flattened()))
 }

@@ -174,8 +174,8 @@ fn decode_layer(
     let (lens, mut parts) =
         rest.split_at_checked(2 * usize::from(count)).ok_or(PacketError::Truncated)?;
     let mut result = Ok(());
-    for len in lens.chunks_exact(2) {
-        let len = usize::from(u16::from_be_bytes([len[0], len[1]]));
+    for len in lens.as_chunks().0 {
+        let len = usize::from(u16::from_be_bytes(*len));
         let Some((part, rest)) = parts.split_at_checked(len) else {
             return result.and(Err(PacketError::Truncated));
         };

@@ -388,7 +388,8 @@ mod tests {
             for address in parse_list(&text).unwrap_or_default() {
                 prop_assert!(!address.contains(['\r', '\n', '\0']), "{address:?}");
                 let read_again = parse_list(&address);
-                prop_assert_eq!(read_again, Ok([address.clone()].into()));
+                let expected = Ok([address].into());
+                prop_assert_eq!(read_again, expected);
             }
         }
     }

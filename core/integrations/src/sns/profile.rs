@@ -10,7 +10,7 @@ pub(super) fn value<'a>(text: &'a str, profile: &str, key: &str) -> Option<&'a s
             Some(end) => &line[..end],
             None => line,
         };
-        if let Some(name) = line.trim().strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+        if let Some(name) = line.trim().strip_circumfix('[', ']') {
             let name = name.trim();
             is_in = name.strip_prefix("profile").map_or(name, str::trim_start) == profile
                 || name == profile;

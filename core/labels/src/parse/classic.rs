@@ -12,8 +12,8 @@ const WHITESPACE: [char; 5] = ['\t', '\n', '\x0c', '\r', ' '];
 
 /// Parses a list. Equal matchers in `known` are cloned instead of being compiled again.
 pub(super) fn matchers(input: &str, known: &[Matcher]) -> Result<Vec<Matcher>, ParseError> {
-    let text = input.strip_prefix('{').unwrap_or(input);
-    let text = text.strip_suffix('}').unwrap_or(text);
+    let text = input.trim_prefix('{');
+    let text = text.trim_suffix('}');
     let mut matchers = Vec::new();
     let mut start = 0;
     let mut add = |element| {

@@ -227,7 +227,7 @@ fn take_pairs(data: &mut Data, name: &str) -> Vec<(u64, Timestamp)> {
 }
 
 fn parse(text: &str) -> Vec<u64> {
-    let digits = text.as_bytes().chunks_exact(DIGITS);
+    let digits = text.as_bytes().as_chunks::<DIGITS>().0.iter();
     digits.filter_map(|it| u64::from_str_radix(core::str::from_utf8(it).ok()?, 16).ok()).collect()
 }
 

@@ -1,6 +1,7 @@
 //! Scopes and the audit trail, from the HTTP layer to the node.
 
 use alloc::{borrow::ToOwned as _, string::ToString as _};
+use core::assert_matches;
 
 use campana_config::{
     access::{Peer, Rules},
@@ -336,7 +337,7 @@ fn the_acknowledge_form_offers_only_the_alerts_within_a_scope() {
         texts.iter().map(|it| &**it),
     );
     let reply = rig.call_as("ann", acknowledge(sets.expect("valid")));
-    assert!(matches!(reply, Ok(Response::Acknowledged(_))), "{reply:?}");
+    assert_matches!(reply, Ok(Response::Acknowledged(_)));
     assert!(rig.engine.records.acknowledgements().iter().map(|it| it.alerts.len()).eq([2]));
     for (user, expected) in [("ann", [false, true]), ("sam", [true, true]), ("eve", [false, false])]
     {

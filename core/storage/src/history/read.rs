@@ -527,8 +527,11 @@ impl RecordedHistory {
         let tables = &mut self.tables[file];
         // Returns the byte range of a slice of the file.
         let range_of = |part: &[u8]| {
-            let from = part.as_ptr() as usize - bytes.as_ptr() as usize;
-            if part.is_empty() { (0, 0) } else { (from, from + part.len()) }
+            if part.is_empty() {
+                return (0, 0);
+            }
+            let range = bytes.subslice_range(part).expect("the reader borrows from the file");
+            (range.start, range.end)
         };
         let text = |number: u32| Text { file: file as u32, number };
         let (at, span) = (Timestamp::from_micros, &mut self.spans[file]);

@@ -158,12 +158,12 @@ impl Script {
         let (first, known) = builder.open(file);
         builder.not_before = first.wall;
         let mut ends = first.wall;
-        for file in file..history.file_count() {
-            if history.spans[file].began > until {
+        for (file, span) in history.spans[..history.file_count()].iter().enumerate().skip(file) {
+            if span.began > until {
                 break;
             }
             builder.file(file, until);
-            ends = history.spans[file].last.min(until);
+            ends = span.last.min(until);
         }
         let Builder { mut steps, responses, clock_offset, had_peers, .. } = builder;
         let (failures, outages, deliveries) = responses.finish(until);

@@ -90,7 +90,7 @@ pub(super) fn unescape(text: &str) -> Cow<'_, str> {
         };
         out.push(c);
         rest = &after[name.len()..];
-        rest = rest.strip_prefix(';').unwrap_or(rest);
+        rest = rest.trim_prefix(';');
     }
     out.push_str(rest);
     Cow::Owned(out)

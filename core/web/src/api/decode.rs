@@ -88,7 +88,7 @@ pub(super) fn skip_field(
 /// Rejects text after the JSON value of one of campana's own bodies.
 pub(super) fn expect_end(parser: &mut Parser<'_>) -> Result<(), ParseError> {
     let error = || ParseError("text follows the JSON value; send one value per request".into());
-    parser.is_blank().then_some(()).ok_or_else(error)
+    parser.is_blank().ok_or_else(error)
 }
 
 /// Reads a timestamp; `None` for `null`.

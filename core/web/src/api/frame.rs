@@ -100,8 +100,7 @@ pub fn parse_utf8(head: &[u8]) -> Result<Frame, Refusal> {
 }
 
 fn parse_head(head: &[u8], keeps_utf8: bool) -> Result<Frame, Refusal> {
-    let mut lines =
-        head.split(|&b| b == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line));
+    let mut lines = head.split(|&b| b == b'\n').map(|line| line.trim_suffix(b"\r"));
     let mut frame = request_line(lines.next().unwrap_or_default())?;
     let mut length = None;
     let mut chunked = false;

@@ -46,7 +46,7 @@ impl Kind {
 /// Converts a body to a string and strips any byte-order mark. As in Go, each byte of invalid UTF-8
 /// becomes one U+FFFD.
 pub(super) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
-    let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
+    let bytes = bytes.trim_prefix(b"\xef\xbb\xbf");
     if let Ok(text) = core::str::from_utf8(bytes) {
         return Cow::Borrowed(text);
     }

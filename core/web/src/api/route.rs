@@ -234,7 +234,7 @@ fn route_below<'a>(mount: &Mount, prefix: &str, head: &Head<'a>) -> Result<Targe
         return Err(redirect(head, &mount.public(head, "/api/v2/")));
     }
     if inside.starts_with("/api/v2/") {
-        return route_v2(head, inside, raw.strip_prefix(prefix).unwrap_or(raw));
+        return route_v2(head, inside, raw.trim_prefix(prefix));
     }
     // Redirect links to the second UI that Alertmanager added in version 0.35. Browsers keep the
     // fragment.
@@ -392,7 +392,7 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
 /// Returns the segments of a path that stand for the adjacent parameters of a pattern.
 fn parameters<'p>(pattern: &str, path: &'p str) -> Option<&'p str> {
     let (prefix, suffix) = (pattern.split_once('{')?.0, pattern.rsplit_once('}')?.1);
-    let found = path.strip_prefix(prefix)?.strip_suffix(suffix)?;
+    let found = path.strip_circumfix(prefix, suffix)?;
     (!found.is_empty() && found.split('/').count() == pattern.matches('{').count()).then_some(found)
 }
 

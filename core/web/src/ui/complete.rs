@@ -118,7 +118,7 @@ fn matchers(view: &View, head: &str, last: &str, allows_at: bool) -> Vec<String>
         let fitting = AT_FILTERS.iter().filter(|at_filter| allows_at && begins(at_filter, last));
         return fitting.map(|at_filter| format!("{head}{at_filter}")).collect();
     }
-    let last = last.strip_prefix('{').unwrap_or(last);
+    let last = last.trim_prefix('{');
     let Some(at) = last.find(['=', '!']) else {
         return names(view, last.trim_end()).map_words(|name| format!("{head}{name}="));
     };

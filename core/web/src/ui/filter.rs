@@ -405,7 +405,7 @@ const STATES: [&str; 7] =
 
 /// Parses matchers leniently, because existing links may omit braces or have trailing commas.
 fn read_matchers(mode: Mode, text: &str) -> Result<Vec<Matcher>, FilterError> {
-    let inner = text.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).unwrap_or(text);
+    let inner = text.strip_circumfix('{', '}').unwrap_or(text);
     let inner = inner.trim().trim_end_matches(',').trim();
     if inner.is_empty() {
         return Ok(Vec::new());

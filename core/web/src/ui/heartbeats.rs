@@ -62,8 +62,7 @@ fn row(cx: Context<'_>, status: &HeartbeatStatus) -> Markup {
                 span.to { "no report yet" }
             }
             @for failed in &status.failed_senders {
-                @let sender = short(&failed.report.sender.to_string(), 120).to_string();
-                @let state = format!("{sender} failed");
+                @let state = format!("{} failed", short(&failed.report.sender.to_string(), 120));
                 div { (firing(cx, &failed.alert_labels, &state, failed.report.since)) }
             }
         }

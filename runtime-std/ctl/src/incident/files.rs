@@ -53,7 +53,7 @@ impl<'a> Files<'a> {
     pub(super) fn joined(&self) -> String {
         let Some(more) = &self.extensions else { return self.main.text.clone() };
         let text = join_extensions(self.main.text.as_bytes(), "extensions", more.text.as_bytes());
-        String::from_utf8_lossy(&text).into_owned()
+        String::from_utf8_lossy_owned(text)
     }
 
     /// Returns the texts of the files that the test refers to.

@@ -114,7 +114,7 @@ pub(super) fn verify(
 
 /// Parses a host name, or an IP address with or without brackets.
 fn parse(name: &str) -> Option<ServerName<'static>> {
-    match name.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+    match name.strip_circumfix('[', ']') {
         Some(address) => address.parse::<IpAddr>().ok().map(ServerName::from),
         None => ServerName::try_from(name.to_owned()).ok(),
     }

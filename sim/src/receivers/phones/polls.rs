@@ -36,7 +36,7 @@ impl Phones {
 
     /// Returns the response to a poll or a cancellation, if the request is one.
     pub(in crate::receivers) fn follow(&mut self, at: f64, exchange: &Exchange) -> Option<String> {
-        let url = Some(exchange.url.expose()).filter(|_| is_scheduled(exchange))?;
+        let url = is_scheduled(exchange).then(|| exchange.url.expose())?;
         if url.contains("/reactions.get") {
             return Some(self.reactions(at, &parameter(exchange, "timestamp")?).to_string());
         }

@@ -98,7 +98,7 @@ impl Reader<'_, '_> {
         let Source { mut name, path, mut text, .. } = main.clone();
         if let Some(more) = &self.files.extensions {
             let joined = join_extensions(text.as_bytes(), &more.path, more.text.as_bytes());
-            text = String::from_utf8_lossy(&joined).into_owned();
+            text = String::from_utf8_lossy_owned(joined);
             name = format!("{name} and {}", more.name);
         }
         let settings = Settings::default().with_config_file(&path).without_variables();

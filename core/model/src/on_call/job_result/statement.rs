@@ -215,7 +215,7 @@ fn of_word(word: &str) -> Claim {
 }
 
 fn is_signal(word: &str) -> bool {
-    let word = word.strip_prefix("SIG").unwrap_or(word);
+    let word = word.trim_prefix("SIG");
     word.starts_with("RTMIN") || SIGNALS.split(' ').any(|signal| signal == word)
 }
 

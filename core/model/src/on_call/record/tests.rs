@@ -1,6 +1,7 @@
 //! Samples of records in format 1.
 
 use alloc::vec::Vec;
+use core::assert_matches;
 
 use super::*;
 
@@ -95,7 +96,7 @@ fn an_inherited_escalation_is_read_and_written() {
     let content = read("campana/escalation", hash, &times, &[("group-moved-for", hash)]);
     let [to, since, own] = [1, 2, 3].map(Timestamp::from_nanos);
     let group = GroupStart { since, own, moved: Some(MovedStart { to, alert: 10 }) };
-    assert!(matches!(content, Content::Count(count) if count.group == Some(group)), "{content:?}");
+    assert_matches!(content, Content::Count(count) if count.group == Some(group));
 }
 
 #[test]

@@ -102,7 +102,7 @@ impl Setup {
     pub fn text(&self) -> String {
         let Some(Extensions(more)) = &self.extensions else { return self.main_text() };
         let joined = join_extensions(self.main_text().as_bytes(), "more.yml", more.as_bytes());
-        String::from_utf8_lossy(&joined).into_owned()
+        String::from_utf8_lossy_owned(joined)
     }
 
     fn main_text(&self) -> String {
