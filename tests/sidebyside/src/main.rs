@@ -7,7 +7,7 @@ use std::{
 };
 
 use campana_sidebyside::{Implementation, Origin, Results, SCENARIOS, Scenario, Subject, run};
-use campana_tests::drivers::{PEERS, built_program_in, find_tool};
+use campana_tests::drivers::{PEERS, built_program, built_program_in, find_tool};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 const USAGE: &str = "usage: sidebyside [SCENARIO...] [--smoke DIR] [--page]
@@ -65,7 +65,8 @@ fn measure(named: &[Scenario], directory: &Path, is_smoke: bool) -> Result<(), S
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })
         .map_err(|e| format!("cannot raise the limit of open files: {e}"))?;
-    let subject = |which| Ok::<_, String>(Subject { which, path: program(which)?, is_smoke });
+    let subject =
+        |which| Ok::<_, String>(Subject { which, path: program(which, is_smoke)?, is_smoke });
     let [alertmanager, campana, campana_std] = Implementation::ALL.map(subject);
     let subjects = [alertmanager?, campana?, campana_std?];
     let origin = Origin::detect(&subjects)?;
@@ -87,10 +88,11 @@ fn measure(named: &[Scenario], directory: &Path, is_smoke: bool) -> Result<(), S
     Err(format!("measurements failed; repeat them with `sidebyside {}`", failed.join(" ")))
 }
 
-fn program(which: Implementation) -> Result<PathBuf, String> {
+fn program(which: Implementation, is_smoke: bool) -> Result<PathBuf, String> {
     match which {
         Implementation::Alertmanager => find_tool(which.name())
             .ok_or(format!("alertmanager is missing; run .ci/setup, or set {PEERS}")),
+        _ if is_smoke => Ok(built_program(which.name())),
         _ => Ok(built_program_in("dist", which.name())),
     }
 }

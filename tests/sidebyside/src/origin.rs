@@ -52,7 +52,7 @@ fn version_field(program: &Path, key: &str) -> Result<String, String> {
     let name = program.display();
     let output = Command::new(program).arg("--version").output();
     let output = output.map_err(|e| format!("cannot run {name}: {e}"))?;
-    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    let text = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
     let word = text.split_once(key).and_then(|(_, rest)| rest.split([' ', ',', ')']).next());
     word.map(str::to_owned).ok_or(format!("{name} --version does not print {key:?}"))
 }

@@ -129,7 +129,7 @@ struct Chunks(Pin<Box<channel::Receiver<&'static [u8]>>>);
 
 impl Body for Chunks {
     type Data = Bytes;
-    type Error = std::convert::Infallible;
+    type Error = !;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
