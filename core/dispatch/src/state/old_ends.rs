@@ -2,7 +2,8 @@
 //!
 //! Prometheus posts a firing alert with an end four minutes ahead. To a clock that is further ahead
 //! than that, each post looks like a resolution. The difference is that the end of a resolution
-//! stays the same, while that of a firing alert advances.
+//! stays the same, while that of a firing alert advances. Replicas resend different ends of one
+//! resolution, so only an end beyond all earlier ones counts, and only if a sender renews its own.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::time::Duration;
@@ -13,7 +14,7 @@ use campana_base::{
     time::{Instant, Now, Timestamp},
     timer::Timers,
 };
-use campana_model::alert::{Alert, Entry, Watch};
+use campana_model::alert::{Alert, Entry, Watch, firing};
 
 use super::downtime::RENEWABLE_EXPIRY_MAX;
 
@@ -74,8 +75,14 @@ struct Posts {
 #[derive(Debug)]
 struct Series {
     last: OldPost,
-    /// How many posts in a row each had a later end.
+    /// The latest end that the alert has had, as far as this series knows.
+    latest_end: Timestamp,
+    /// How many posts in a row each had a later end than that.
     length: u8,
+    /// The senders of those posts, each as one bit that its hash selects.
+    senders: u64,
+    /// Whether one of them has made two of those posts.
+    has_renewal: bool,
     /// By how much the last of them advanced the end.
     advance: Duration,
 }
@@ -97,6 +104,10 @@ impl OldPost {
         Self { start, end, sender: xxh64(url.as_bytes()), arrived_at: now }
     }
 
+    const fn sender_bit(self) -> u64 {
+        1 << (self.sender % 64)
+    }
+
     /// Returns the last post of a stored alert, if its end was old.
     fn stored(alert: &Alert) -> Option<Self> {
         let Alert { starts_at, ends_at, updated_at, generator_url, .. } = alert;
@@ -106,31 +117,51 @@ impl OldPost {
 }
 
 impl Series {
-    const fn new(first: OldPost) -> Self {
-        Self { last: first, length: 1, advance: Duration::ZERO }
+    fn new(first: OldPost, latest_end: Timestamp) -> Self {
+        Self {
+            last: first,
+            latest_end: latest_end.max(first.end),
+            length: 1,
+            senders: first.sender_bit(),
+            has_renewal: false,
+            advance: Duration::ZERO,
+        }
     }
 
     fn add(&mut self, post: OldPost) -> Progress {
         let last = self.last;
-        if post.end > last.end {
+        if post.end > self.latest_end {
             let advance = post.end.since(last.end);
             let both = self.advance + advance;
-            *self = Self { last: post, length: self.length.saturating_add(1), advance };
-            let is_long = self.length >= ADVANCING_ENDS_MIN;
-            return if is_long { Progress::KeepsAdvancing(both) } else { Progress::Advanced };
+            *self = Self {
+                last: post,
+                latest_end: post.end,
+                length: self.length.saturating_add(1),
+                senders: self.senders | post.sender_bit(),
+                has_renewal: self.has_renewal || self.senders & post.sender_bit() != 0,
+                advance,
+            };
+            let is_firing = self.length >= ADVANCING_ENDS_MIN && self.has_renewal;
+            return if is_firing { Progress::KeepsAdvancing(both) } else { Progress::Advanced };
+        }
+        if post.end > last.end {
+            // The next replica resends its resolution.
+            *self = Self::new(post, self.latest_end);
+            return Progress::Advanced;
         }
         let is_from_twin =
             post.sender != last.sender || post.arrived_at.since(last.arrived_at) < COPY_WITHIN;
         if post.end == last.end && is_from_twin {
             return Progress::Copied;
         }
-        *self = Self::new(post);
+        *self = Self::new(post, self.latest_end);
         Progress::Stopped
     }
 }
 
 impl Posts {
-    fn add(&mut self, post: OldPost) -> Progress {
+    /// Adds a post of an alert that senders have resolved with ends up to `resolved_at`.
+    fn add(&mut self, post: OldPost, resolved_at: Timestamp) -> Progress {
         if let Some(series) = self.series.iter_mut().find(|series| series.last.start == post.start)
         {
             return series.add(post);
@@ -139,7 +170,7 @@ impl Posts {
             self.series.remove(0);
         }
         self.series.reserve_exact(1);
-        self.series.push(Series::new(post));
+        self.series.push(Series::new(post, resolved_at));
         Progress::Began
     }
 }
@@ -147,7 +178,7 @@ impl Posts {
 impl OldEnds {
     /// Takes the first post of an alert at a cluster member. It is [`Meaning::Undecided`].
     pub(super) fn on_new(&mut self, now: Instant, id: AlertId, post: OldPost) {
-        let series = Vec::from([Series::new(post)]);
+        let series = Vec::from([Series::new(post, post.end)]);
         self.by_alert.insert(id, Posts { series, may_fire_at_peers: true, is_revived: false });
         self.waits.set(id, now + REPEAT_WAIT_MAX);
     }
@@ -162,11 +193,15 @@ impl OldEnds {
     ) -> Meaning {
         // The stored alert stands for the first post, so that a plain resolution needs no state.
         let posts = self.by_alert.entry(id).or_insert_with(|| Posts {
-            series: Vec::from_iter(OldPost::stored(&entry.alert).map(Series::new)),
+            series: Vec::from_iter(
+                OldPost::stored(&entry.alert).map(|first| Series::new(first, first.end)),
+            ),
             ..Posts::default()
         });
         let fires = posts.is_revived && !entry.alert.is_resolved(now.wall);
-        let meaning = match posts.add(post) {
+        let is_resolved = firing::is_posted_resolved(&entry.alert);
+        let resolved_at = if is_resolved { entry.alert.ends_at.at } else { Timestamp::ZERO };
+        let meaning = match posts.add(post, resolved_at) {
             Progress::KeepsAdvancing(two_intervals) => {
                 // Prometheus makes a post valid for four intervals.
                 let validity = two_intervals.saturating_mul(2).min(RENEWABLE_EXPIRY_MAX);

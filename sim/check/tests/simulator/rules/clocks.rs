@@ -158,6 +158,22 @@ fn the_resolutions_of_a_pair_one_evaluation_apart_revive_nothing_at_a_new_member
 }
 
 #[test]
+fn any_number_of_replicas_resend_their_ends_and_revive_nothing() {
+    for (replicas, has_one_url) in [(3, false), (3, true), (7, false), (7, true)] {
+        let mut test = Test::new(1, &config(ROUTE, ""), &[]);
+        test.keep_firing(0, 60);
+        for second in (100..=1000).step_by(60).map(f64::from) {
+            for replica in 0..replicas {
+                let sender = if has_one_url { "one".into() } else { format!("replica-{replica}") };
+                let offset = 8.0 * f64::from(replica);
+                test.post_from(second + offset, &sender, 0.0, 100.0 + offset);
+            }
+        }
+        assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"], "{replicas}, {has_one_url}");
+    }
+}
+
+#[test]
 fn a_new_member_sends_an_old_resolution_when_it_repeats_or_after_three_minutes() {
     for (repeats, resolved_at) in [(true, 260), (false, 380)] {
         let mut test = Test::new(2, &config(ROUTE, ""), &[]);
