@@ -32,6 +32,8 @@ pub struct Data<'a> {
     pub external_url: &'a str,
     /// The group's key.
     pub group_key: &'a str,
+    /// In a summary of old pages, when its alerts fired.
+    pub(crate) past_period: Option<&'a str>,
 }
 
 /// How many alerts a notification lists.
@@ -96,6 +98,7 @@ impl<'a> Data<'a> {
             route_labels: &notification.route_labels,
             external_url: &notification.external_url,
             group_key: &notification.group_key,
+            past_period: None,
             alerts,
         }
     }

@@ -149,10 +149,21 @@ impl Markup {
 /// Builds the fallback message without using a template: the numbers of firing and resolved alerts,
 /// their names and summaries, a link to the web UI, and which field's template failed and why.
 pub fn write(data: &Data<'_>, field: &str, cause: &str, form: &FieldFormat) -> String {
+    compose(data, Some((field, cause)), form)
+}
+
+/// As [`write`], with the field and the cause of a `failure` if a template has failed.
+pub(crate) fn compose(
+    data: &Data<'_>,
+    failure: Option<(&str, &str)>,
+    form: &FieldFormat,
+) -> String {
     let markup = form.markup;
     let room = form.bytes_max.min(FALLBACK_BYTES_MAX);
     let between = if form.is_line { " " } else { "\n\n" };
-    let error_note = format!("{between}(the template of {field} failed: {cause})");
+    let error_note = failure.map_or_default(|(field, cause)| {
+        format!("{between}(the template of {field} failed: {cause})")
+    });
     // If space is tight, the alerts take priority over the error.
     let error_note = markup.write_truncated(&error_note, room / 2);
     let link = format!("{}/#/alerts?receiver={}", data.external_url, escape_query(&data.receiver));
@@ -167,10 +178,12 @@ pub fn write(data: &Data<'_>, field: &str, cause: &str, form: &FieldFormat) -> S
 fn head(data: &Data<'_>) -> String {
     let resolved = data.alerts.iter().filter(|entry| entry.resolved).count();
     let firing = data.alerts.len() - resolved;
-    let counts = match (firing, resolved) {
-        (firing, 0) => format!("[FIRING:{firing}]"),
-        (0, resolved) => format!("[RESOLVED:{resolved}]"),
-        (firing, resolved) => format!("[FIRING:{firing}, RESOLVED:{resolved}]"),
+    let counts = match (firing, resolved, data.past_period) {
+        (0, 1.., _) => format!("[RESOLVED:{resolved}]"),
+        (1, _, Some(period)) => format!("Summary: 1 alert fired {period} and is over:"),
+        (_, _, Some(period)) => format!("Summary: {firing} alerts fired {period} and are over:"),
+        (_, 0, None) => format!("[FIRING:{firing}]"),
+        (_, _, None) => format!("[FIRING:{firing}, RESOLVED:{resolved}]"),
     };
     let names = data.alerts.iter().filter_map(|entry| entry.alert.labels.get("alertname"));
     let (names, left) = distinct(names.map(one_line));
@@ -185,7 +198,11 @@ fn line(data: &Data<'_>) -> String {
 
 fn lines(data: &Data<'_>) -> String {
     let items = firing_first(data).map(|entry| {
-        let state = if entry.resolved { "resolved" } else { "firing" };
+        let state = match (entry.resolved, data.past_period) {
+            (true, _) => "resolved",
+            (false, Some(_)) => "over",
+            (false, None) => "firing",
+        };
         let name = entry.alert.labels.get("alertname").map(one_line).unwrap_or_default();
         format!("{state}: {name}: {}", alert_summary(entry))
     });

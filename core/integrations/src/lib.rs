@@ -133,6 +133,6 @@ pub use self::{
     incidents::Incidents,
     integration::{Integration, Kind},
     job::{Job, Notification, NotificationAlert},
-    news::{News, NewsKind},
+    news::{GroupedAlert, News, NewsKind},
     webhook::WebhookConfig,
 };

@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use campana_base::time::Timestamp;
-use campana_labels::{Severity, nflog::Reason};
+use campana_labels::{Labels, Severity, nflog::Reason};
 use campana_template::{Changes, Duty};
 
 use crate::{NotificationAlert, data::Data};
@@ -31,12 +31,25 @@ pub struct News {
     pub acknowledged: Vec<(u64, Arc<str>)>,
     /// In a summary of old pages and its resolution, when their alerts fired.
     pub past_period: Option<Arc<str>>,
+    /// In the same two, the alert whose severity or priority they have.
+    pub most_severe: Option<Arc<GroupedAlert>>,
     /// The code with which an SMS reply acknowledges the firing alerts.
     pub reply_code: Option<Arc<str>>,
     /// Who is on call, if the group notifies a schedule.
     pub duty: Option<Arc<Duty>>,
     /// Whether the receiver is a channel of one of the `people`.
     pub is_for_person: bool,
+}
+
+/// An alert of a summary, with the labels of the group that it comes from.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupedAlert {
+    /// Its hash in the notification log.
+    pub hash: u64,
+    /// The labels that its group is formed by.
+    pub group_labels: Labels,
+    /// The labels of its route, rendered.
+    pub route_labels: Labels,
 }
 
 /// The kind of a message.

@@ -10,6 +10,7 @@
 mod answers;
 #[cfg(test)]
 mod answers_tests;
+mod old_pages;
 pub(super) mod samples;
 mod shorten;
 mod summary;
@@ -183,7 +184,8 @@ impl<'a> Render<'a> {
 
     /// Gives templates the changes that the notification reports.
     #[must_use]
-    pub(super) const fn with_news(mut self, news: &'a News, tick: Timestamp) -> Self {
+    pub(super) fn with_news(mut self, news: &'a News, tick: Timestamp) -> Self {
+        self.data.past_period = news.past_period.as_deref();
         (self.news, self.tick) = (Some(news), Some(tick));
         self
     }
@@ -206,9 +208,12 @@ impl<'a> Render<'a> {
     pub fn message(&mut self, field: &str, template: &str, form: &FieldFormat) -> String {
         let text = self.render(Role::Told, field, template, form.is_html());
         let text = match text {
+            Ok(text) if self.lacks_text_of_old_pages(template, form, &text) => {
+                fallback(&self.ranked(), None, form, self.uses_references)
+            }
             Ok(text) => self.fit_constraints(field, template, form, text),
             Err(error) => {
-                fallback(&self.ranked(), field, &error.brief(), form, self.uses_references)
+                fallback(&self.ranked(), Some((field, &error.brief())), form, self.uses_references)
             }
         };
         self.repair_message(field, text, form)
@@ -223,7 +228,7 @@ impl<'a> Render<'a> {
     ) -> String {
         let uses_references = self.uses_references;
         self.apply(field, text, &|data| {
-            let message = fallback(data, field, "empty result", form, uses_references);
+            let message = fallback(data, Some((field, "empty result")), form, uses_references);
             (message, "sent the fallback message".into())
         })
     }
@@ -284,6 +289,7 @@ impl<'a> Render<'a> {
     /// `instead`.
     pub fn optional(&mut self, field: &str, template: &str, instead: &str) -> String {
         let text = self.render(Role::Beside, field, template, false);
+        let text = self.urgency_of_old_pages(field, template).map_or(text, Ok);
         self.repair(field, text.unwrap_or_else(|_| instead.into()), instead)
     }
 
@@ -516,16 +522,15 @@ pub(super) fn names_nobody(text: &str) -> bool {
 
 fn fallback(
     data: &Data<'_>,
-    field: &str,
-    cause: &str,
+    failure: Option<(&str, &str)>,
     form: &FieldFormat,
     uses_references: bool,
 ) -> String {
     if !uses_references || form.markup != Markup::Markdown {
-        return fallback_message::write(data, field, cause, form);
+        return fallback_message::compose(data, failure, form);
     }
     let plain = FieldFormat { markup: Markup::Plain, ..*form };
-    let text = fallback_message::write(data, field, cause, &plain);
+    let text = fallback_message::compose(data, failure, &plain);
     // Each line starts with campana's own text, whose list markers have to stay.
     let escape = |line: &str| match line.strip_prefix("- ") {
         Some(item) => format!("- {}", campana_template::escape_markdown(item)),

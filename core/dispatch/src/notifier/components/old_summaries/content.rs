@@ -6,7 +6,7 @@ use campana_base::{
     hash::xxh64_seeded,
     time::{Timestamp, rfc3339::utc_millis},
 };
-use campana_integrations::{News, NewsKind, Notification, NotificationAlert};
+use campana_integrations::{GroupedAlert, News, NewsKind, Notification, NotificationAlert};
 use campana_labels::Labels;
 use campana_model::{digest_key::old_summary_key, nflog::Reason};
 
@@ -67,6 +67,10 @@ pub(crate) fn compose(
     let mut news = News::default();
     news.kind = NewsKind::StormSummary;
     news.past_period = Some(period(starts_at, ends_at).into());
+    news.most_severe = pages.iter().min_by_key(|page| page.rank()).map(|page| {
+        let (group_labels, route_labels) = (page.group_labels.clone(), page.route_labels.clone());
+        Arc::new(GroupedAlert { hash: page.copy.hash, group_labels, route_labels })
+    });
     Some(Content { notification, news, reason })
 }
 
