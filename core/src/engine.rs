@@ -303,6 +303,12 @@ impl Engine {
         Snapshot(self.view())
     }
 
+    /// Returns the labels of the alerts that have old pages, for tests that wait for a summary.
+    #[doc(hidden)]
+    pub fn alerts_of_old_pages(&self) -> impl Iterator<Item = &campana_labels::Labels> {
+        self.nflog.old_pages().alerts()
+    }
+
     /// Returns an immutable snapshot of the current state, for readers.
     #[doc(hidden)]
     pub fn view(&self) -> Arc<View> {
@@ -1011,6 +1017,7 @@ impl Engine {
             image,
             pending: self.nflog.share_pending(),
             old_pages: self.nflog.old_pages().clone(),
+            reached: self.nflog.reached().clone(),
             retention: self.settings.data_retention,
             known_config: self.nflog.known_config().cloned(),
             records: self.records.snapshot(),

@@ -42,7 +42,7 @@ pub use self::{
     state::IntentWrite,
 };
 pub use self::{
-    effect::{Attempted, Effect, End, Finished, Ids, StepDone, StepWork},
+    effect::{Attempted, Effect, End, Finished, HealthEffect, Ids, StepDone, StepWork},
     plan::{Basis, Hashes, Plan, Role},
 };
 
@@ -459,6 +459,10 @@ impl Deliveries {
             matches!(error.kind, SendErrorKind::Timeout | SendErrorKind::Canceled)
         };
         delivery.is_unconfirmed |= result.as_ref().is_err_and(has_no_response);
+        delivery.is_too_large = delivery.plan.role == Role::OldSummary
+            && result
+                .as_ref()
+                .is_ok_and(|response| delivery.plan.integration.kind.is_too_large(response));
         delivery.is_unreachable = match &result {
             Ok(response) => matches!(response.status, 502..=504),
             Err(error) => error.kind == SendErrorKind::Connection,

@@ -15,8 +15,10 @@ mod naming;
 mod old_pages;
 mod pairing;
 mod positions;
+mod reached;
 mod refired;
 mod relocate;
+mod renamed;
 mod responders;
 mod returned;
 mod successor;
@@ -28,16 +30,20 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::{cell::Cell, ops::Range, time::Duration};
+use core::{cell::Cell, cmp::Reverse, ops::Range, time::Duration};
 
 pub use self::{
     backlog::Backlog,
     inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration},
     known_config::KnownConfig,
     ledger::Cause,
-    old_pages::{OLD_PAGES_MAX, OldPage, OldPages, Origin, Stage, old_pages_key, page_id},
+    old_pages::{
+        OLD_PAGES_BYTES_MAX, OLD_PAGES_MAX, OldPage, OldPages, Origin, Stage, old_pages_key,
+        page_id,
+    },
     positions::Mover,
-    relocate::MovedPending,
+    reached::Reached,
+    relocate::{Inheritance, MovedPending},
     returned::ReturnedEntries,
 };
 
@@ -52,14 +58,21 @@ use campana_model::{
     nflog::{
         self, Entry, Key, Notified, Pending, Value, codec,
         hashes::{has, sorted, union, without},
-        notified::{self, Deferred, next},
+        notified::{self, Deferred, Notes, next},
         reconcile,
     },
     on_call::Responders,
 };
 use campana_snapshot::paged::Pages;
 
-use self::{destinations::reach_after, ledger::Ledger, refired::Refired, successor::Successor};
+use self::{
+    destinations::reach_after, ledger::Ledger, old_pages::StoredPages, refired::Refired,
+    successor::Successor,
+};
+pub(crate) use self::{
+    inherit::{group_key_of, keys_of},
+    relocate::{INTEGRATION_IS_GONE, RECIPIENT_IS_GONE},
+};
 use crate::delivery::Plan;
 
 /// Maximum alerts that have left a group but stay in the group's log entry as unconfirmed (possibly
@@ -86,6 +99,10 @@ pub struct NotificationLog {
     entries: nflog::Log,
     ledger: Ledger,
     old_pages: OldPages,
+    reached: Reached,
+    /// The positions that have another destination since the last reload or start, until their
+    /// pages have been checked.
+    new_destinations: Vec<(Arc<str>, Arc<str>, u32)>,
     retention: Duration,
     changes: VecDeque<(Key, Change)>,
     swept_until: Timestamp,
@@ -121,11 +138,14 @@ struct Departure {
 
 /// Why an alert becomes unconfirmed.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Uncertainty {
+enum Uncertainty<'a> {
     /// The receiver may never have got it.
     Delivery,
     /// The receiver has got it, but it has resolved and fired again since.
     Firing,
+    /// A reload has given it this key. The destination has got these alerts under their former
+    /// keys, when they were last known to fire at these times.
+    Key(&'a [(u64, Timestamp)]),
 }
 
 /// Pending alerts that will never be delivered as firing.
@@ -196,6 +216,8 @@ impl NotificationLog {
             entries,
             ledger: Ledger::default(),
             old_pages: OldPages::default(),
+            reached: Reached::default(),
+            new_destinations: Vec::new(),
             retention,
             changes: VecDeque::new(),
             swept_until: Timestamp::ZERO,
@@ -269,13 +291,15 @@ impl NotificationLog {
     /// Returns the record that is stored for a key.
     pub fn record(&self, key: &Key) -> Entry {
         let of_entry = || codec::encode_stored(self.get(key), self.pending(key), self.retention);
-        self.old_pages.record(key, self.retention).unwrap_or_else(of_entry)
+        let local = self.old_pages.record(key, self.retention).or_else(|| self.reached.record(key));
+        local.unwrap_or_else(of_entry)
     }
 
     /// Loads stored records.
     pub fn restore(&mut self, records: Vec<(Key, Entry)>, has_peers: bool) {
+        let mut old_pages = StoredPages::default();
         self.entries.load(records, |key, record| {
-            if self.refired.restore(key, &record) || self.old_pages.restore(key, &record) {
+            if self.refired.restore(key, &record) || old_pages.take(key, &record) {
                 return None;
             }
             let (entry, pending) = codec::decode_stored(record, has_peers);
@@ -285,6 +309,7 @@ impl NotificationLog {
             self.has_had_deferred |= entry.as_ref().is_some_and(has_deferred);
             entry
         });
+        self.restore_old_pages(old_pages);
     }
 
     /// Records that a delivery ended without success. If a request `was_cut_off`, the receiver may
@@ -636,7 +661,7 @@ impl NotificationLog {
         self.mark(now, key, hashes, Uncertainty::Delivery);
     }
 
-    fn mark(&mut self, now: Timestamp, key: &Key, hashes: &[u64], uncertainty: Uncertainty) {
+    fn mark(&mut self, now: Timestamp, key: &Key, hashes: &[u64], uncertainty: Uncertainty<'_>) {
         if hashes.is_empty() {
             return;
         }
@@ -644,16 +669,47 @@ impl NotificationLog {
         let entry = self.get(key).unwrap_or(&nothing);
         let mut marked = entry.with_unconfirmed(next(entry.timestamp), hashes);
         let hashes = sorted(hashes.to_vec());
-        let carried = &mut marked.notes_mut().carried;
+        let Notes { carried, inherited, .. } = marked.notes_mut();
         carried.retain(|(hash, _)| !has(&hashes, *hash));
-        if uncertainty == Uncertainty::Firing {
-            carried.extend(hashes.iter().map(|hash| (*hash, entry.sent_at(*hash))));
-            carried.sort_unstable();
+        inherited.retain(|(hash, _)| !has(&hashes, *hash));
+        match uncertainty {
+            Uncertainty::Delivery => {}
+            Uncertainty::Firing => {
+                carried.extend(hashes.iter().map(|hash| (*hash, entry.sent_at(*hash))));
+                carried.sort_unstable();
+            }
+            Uncertainty::Key(delivered) => {
+                inherited.extend(delivered);
+                inherited.sort_unstable_by_key(|(hash, at)| (*hash, Reverse(*at)));
+                inherited.dedup_by_key(|(hash, _)| *hash);
+            }
         }
         if marked.expires_at < now {
             marked.expires_at = nothing.expires_at;
         }
         self.put(now, key, marked, Change::Shared);
+    }
+
+    /// Marks the alerts that a reload has moved to a key as unconfirmed. Each comes with its
+    /// [`delivered_at`](Self::delivered_at) under its former key.
+    fn mark_moved(&mut self, now: Timestamp, key: &Key, alerts: &[(u64, Option<Timestamp>)]) {
+        let hashes = Vec::from_iter(alerts.iter().map(|(hash, _)| *hash));
+        let delivered =
+            Vec::from_iter(alerts.iter().filter_map(|(hash, at)| Some((*hash, (*at)?))));
+        self.mark(now, key, &hashes, Uncertainty::Key(&delivered));
+    }
+
+    /// Returns when an alert was last known to fire, if all recipients under a key have got it as
+    /// firing, and no resolution since.
+    pub(crate) fn delivered_at(&self, key: &Key, hash: u64) -> Option<Timestamp> {
+        let entry = self.own_entry(key).filter(|entry| !entry.defers(hash))?;
+        if entry.fires(hash) { entry.last_fired(hash) } else { entry.inherited_at(hash) }
+    }
+
+    /// Returns the entry of a key, unless it may be that of another integration or destination.
+    pub(crate) fn own_entry(&self, key: &Key) -> Option<&Notified> {
+        self.get(key)
+            .filter(|entry| self.unreached_places(key, entry).is_none() && !self.is_contested(key))
     }
 
     /// Marks those of some alerts as unconfirmed that an entry has as firing.

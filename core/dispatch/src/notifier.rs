@@ -32,6 +32,7 @@ pub use self::{
     components::receiver_tests::RECEIVER_TESTS_MAX,
     facts::{
         lease_message::{LEASES, LeaseMessage},
+        reached::{note_deliveries, watch_resolved},
         report::{AcceptedReply, Report, Undelivered},
         retention::flush_time_max,
         verdict::Wait,
@@ -226,14 +227,14 @@ impl Notifier {
     }
 
     #[inline]
-    fn on_finished(&mut self, cx: &mut Context<'_>, finished: Box<Finished>) -> Report {
+    fn on_finished(&mut self, cx: &mut Context<'_>, mut finished: Box<Finished>) -> Report {
         let was_accepted = matches!(finished.end, End::Delivered(_)) && finished.attempts > 0;
         if was_accepted && !self.old_summaries.is_empty() {
-            self.on_integration_works(cx, &finished.plan.log_key);
+            self.on_integration_works(cx, &finished.plan.log_key, cx.state.now.wall);
         }
         match finished.plan.role {
             Role::Group | Role::Digest => self.finish(cx, &finished),
-            Role::OldSummary => self.finish_old_summary(cx, &finished),
+            Role::OldSummary => self.finish_old_summary(cx, &mut finished),
             Role::Summary { .. } => self.finish_summary(cx, &finished),
             Role::Notice | Role::Handoff => self.notices.on_finished(cx, &finished),
             Role::Poll => unreachable!("a poll ends with `Progress::Polled`"),

@@ -521,6 +521,11 @@ impl Service for EmailConfig {
         id.literal(&[&self.auth_username]);
     }
 
+    /// RFC 1870 refuses a message above the server's maximum size with 552.
+    fn has_size_code(&self, response: &HttpResponse) -> bool {
+        response.status == 552
+    }
+
     fn is_final(&self, _response: &HttpResponse) -> bool {
         true
     }

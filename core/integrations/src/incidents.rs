@@ -18,6 +18,9 @@ use crate::{
 /// The receiver data key of [`Incidents`]: three numbers of 16 hexadecimal digits.
 const INCIDENTS: &str = "campana/incidents";
 
+/// The receiver data key of [`Incidents::receiver`].
+const RECEIVER: &str = "campana/incidents-receiver";
+
 /// Maximum open incidents of steps and rounds. The next one resolves the oldest, so that a single
 /// attempt can resolve them all.
 const NUMBERED_MAX: u64 = 10;
@@ -25,7 +28,7 @@ const NUMBERED_MAX: u64 = 10;
 const _: () = assert!((NUMBERED_MAX as usize) < ATTEMPT_REQUESTS_MAX);
 
 /// The incidents of a group at one integration. The default has none.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Incidents {
     /// Whether the integration uses the group's own key, as Alertmanager does.
     has_group_key: bool,
@@ -33,16 +36,31 @@ pub struct Incidents {
     opened: u64,
     /// How many of them, the oldest, it has resolved.
     resolved: u64,
+    /// The receiver's name in the keys of the numbered incidents, if it has been renamed since.
+    receiver: Option<String>,
 }
 
 impl Incidents {
     /// The incident of ordinary notifications.
-    pub const GROUP_KEY: Self = Self { has_group_key: true, opened: 0, resolved: 0 };
+    pub const GROUP_KEY: Self =
+        Self { has_group_key: true, opened: 0, resolved: 0, receiver: None };
 
     /// Returns these incidents and a new one.
     #[must_use]
-    pub const fn and_another(self) -> Self {
+    pub fn and_another(self) -> Self {
         Self { opened: self.opened.saturating_add(1), ..self }
+    }
+
+    /// Returns these incidents for the new name of a receiver that has opened them as `former`.
+    #[must_use]
+    pub fn opened_by(mut self, former: &str) -> Self {
+        self.receiver.get_or_insert_with(|| former.into());
+        self
+    }
+
+    /// Returns whether a step or a round has an open incident of its own.
+    pub const fn has_numbered(&self) -> bool {
+        self.opened > self.resolved
     }
 
     /// Reads the incidents from receiver data, if it has valid ones.
@@ -50,17 +68,27 @@ impl Incidents {
         let Value::Str(text) = data.get(INCIDENTS)? else { return None };
         let number =
             |index: usize| u64::from_str_radix(text.get(16 * index..)?.get(..16)?, 16).ok();
-        let found =
-            Self { has_group_key: number(0)? != 0, opened: number(1)?, resolved: number(2)? };
+        let receiver =
+            if let Some(Value::Str(name)) = data.get(RECEIVER) { Some(name.clone()) } else { None };
+        let found = Self {
+            has_group_key: number(0)? != 0,
+            opened: number(1)?,
+            resolved: number(2)?,
+            receiver,
+        };
         let numbered = found.opened.checked_sub(found.resolved)?;
         (numbered <= NUMBERED_MAX + 1 && (found.has_group_key || numbered > 0)).then_some(found)
     }
 
     /// Writes the incidents to receiver data.
     pub fn write(self, data: &mut BTreeMap<String, Value>) {
-        let Self { has_group_key, opened, resolved } = self;
+        let Self { has_group_key, opened, resolved, receiver } = self;
         let text = format!("{:016x}{opened:016x}{resolved:016x}", u64::from(has_group_key));
         data.insert(INCIDENTS.into(), Value::Str(text));
+        match receiver {
+            Some(name) => data.insert(RECEIVER.into(), Value::Str(name)),
+            None => data.remove(RECEIVER),
+        };
     }
 }
 
@@ -92,7 +120,7 @@ pub(super) fn turn(
 
     let mut unread = context.answers;
     for event in &events {
-        let job = event.job(context.job);
+        let job = event.job(context.job, incidents.receiver.as_deref());
         // The event's own responses are the fewest that end it.
         let mut count = unread.len().min(1);
         let outcome = loop {
@@ -120,10 +148,11 @@ pub(super) fn turn(
 
 impl Event {
     /// Returns the job with the group key from which the service derives this incident's key.
-    fn job(&self, job: &Job) -> Job {
+    fn job(&self, job: &Job, former_receiver: Option<&str>) -> Job {
         let Some(number) = self.number else { return job.clone() };
         let mut notification = Notification::clone(&job.notification);
         let Notification { group_key, receiver, tick, .. } = &*job.notification;
+        let receiver = former_receiver.unwrap_or(receiver);
         notification.group_key = format!("{group_key}/escalation:{receiver}/{number}").into();
         let mut integration = job.integration.clone();
         if self.is_retirement {
@@ -136,5 +165,23 @@ impl Event {
             Arc::make_mut(&mut integration).send_resolved = true;
         }
         Job { notification: Arc::new(notification), integration, ..job.clone() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sample_of_a_renamed_receiver_is_read_and_written() {
+        let sample = BTreeMap::from([
+            ("campana/incidents".into(), Value::Str(format!("{:016x}{:016x}{:016x}", 1, 1, 0))),
+            ("campana/incidents-receiver".into(), Value::Str("urgent".into())),
+        ]);
+        let incidents = Incidents::GROUP_KEY.and_another().opened_by("urgent");
+        assert_eq!(Incidents::read(&sample).as_ref(), Some(&incidents));
+        let mut written = BTreeMap::new();
+        incidents.write(&mut written);
+        assert_eq!(written, sample);
     }
 }

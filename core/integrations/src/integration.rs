@@ -241,6 +241,14 @@ macro_rules! kinds {
                 }
             }
 
+            /// Returns whether a response refuses a message for its size: by status 413, or by the
+            /// service's own code.
+            pub fn is_too_large(&self, response: &HttpResponse) -> bool {
+                response.status == 413 || match self {
+                    $( Self::$kind(config) => config.has_size_code(response), )*
+                }
+            }
+
             /// See [`Service::is_final`].
             pub(super) fn is_final(&self, response: &HttpResponse) -> bool {
                 match self {

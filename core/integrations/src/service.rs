@@ -117,6 +117,11 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
         false
     }
 
+    /// Returns whether a response has the service's own code for a message that is too large.
+    fn has_size_code(&self, _response: &HttpResponse) -> bool {
+        false
+    }
+
     /// Adds the URL or mail server to `id`. Integrations of one kind with the same address and
     /// connection settings share a circuit breaker.
     #[doc(hidden)]

@@ -325,6 +325,13 @@ impl Service for SlackConfig {
         id.literal(&[channel.trim_start_matches('#')]);
     }
 
+    fn has_size_code(&self, response: &HttpResponse) -> bool {
+        matches!(
+            content_error(response),
+            Some("attachment_payload_limit_exceeded" | "msg_too_long")
+        )
+    }
+
     fn is_final(&self, response: &HttpResponse) -> bool {
         response.status == 200 && response.body == b"ok" && !self.reuses_message()
     }

@@ -243,6 +243,12 @@ impl Service for TwilioConfig {
         self.to.clone()
     }
 
+    /// The codes for an SMS and for TwiML that are too long.
+    fn has_size_code(&self, response: &HttpResponse) -> bool {
+        let json = serde_json::from_slice::<serde_json::Value>(&response.body).unwrap_or_default();
+        matches!(json["code"].as_u64(), Some(21_617 | 32_018))
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let (deferred, numbers) = (context.deferred(), self.numbers(context));
         match numbers.get(context.answers.len()) {

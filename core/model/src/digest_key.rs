@@ -12,7 +12,8 @@ pub const SUMMARY_KEY: &str = "{}/limit:{}";
 /// The group key under which an integration logs its summaries of old pages.
 pub const OLD_PAGES_KEY: &str = "{}/old_pages:{}";
 
-/// The prefix of the group keys under which old pages are stored.
+/// The prefix of the group keys under which old pages, their texts and the destinations that their
+/// alerts have reached are stored.
 pub const OLD_PAGE_RECORD_PREFIX: &str = "campana/old-page/";
 
 /// The prefix of the group keys of digests. No route has such a key.

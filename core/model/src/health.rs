@@ -10,6 +10,7 @@ use alloc::{
 use core::time::Duration;
 
 use campana_base::{metric::Histogram, time::Timestamp};
+use campana_labels::Labels;
 use serde::{Deserialize, Serialize};
 
 use crate::decision_log::IntegrationId;
@@ -87,6 +88,15 @@ pub struct FailedTest {
     pub error: String,
 }
 
+/// An old page that its service refuses with a permanent error, although it accepts other messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RefusedPage {
+    /// The labels of its alert.
+    pub labels: Labels,
+    /// The error, without secrets.
+    pub error: Arc<str>,
+}
+
 /// The health of one integration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Health {
@@ -100,6 +110,8 @@ pub struct Health {
     pub waiting: usize,
     /// Since when the oldest of them has been pending.
     pub oldest: Option<Timestamp>,
+    /// The refused old pages, the most important first. They count towards no other field.
+    pub refused: Arc<[RefusedPage]>,
     /// The times from when a notification was due until its delivery.
     pub delays: Histogram<7>,
     /// Delivered notifications per hour, newest first.
@@ -127,6 +139,7 @@ impl Default for Health {
             paused_until: None,
             waiting: 0,
             oldest: None,
+            refused: Arc::default(),
             delays: Histogram::new(&DELAYS),
             hours: [0; 25],
             hour: 0,
@@ -311,6 +324,31 @@ impl HealthTracker {
         if let Some(health) = Arc::make_mut(&mut self.table).get_mut(slot) {
             settle(&mut self.waits, health, slot, group_key);
         }
+    }
+
+    /// Replaces the list of an integration's refused old pages.
+    pub fn set_refused(&mut self, slot: &IntegrationKey, pages: Arc<[RefusedPage]>) {
+        if let Some(health) = Arc::make_mut(&mut self.table).get_mut(slot) {
+            health.refused = pages;
+        }
+    }
+
+    /// Records that the failures of a summary were caused by its pages. If nothing else waits, the
+    /// integration works: on a member whose peer sends the other messages, no success would show
+    /// it.
+    pub fn excuse(
+        &mut self,
+        slot: &IntegrationKey,
+        group_key: &str,
+        now: Timestamp,
+    ) -> Option<Change> {
+        let health = Arc::make_mut(&mut self.table).get_mut(slot)?;
+        settle(&mut self.waits, health, slot, group_key);
+        if health.waiting > 0 {
+            return None;
+        }
+        (health.failures, health.failed_at) = (0, None);
+        health.recover(now)
     }
 
     /// Records that a group's notification was delivered, `delay` after it became due.

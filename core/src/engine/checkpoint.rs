@@ -9,7 +9,7 @@ use campana_base::{
 };
 use campana_config::Config;
 use campana_dispatch::{
-    notification_log::{KnownConfig, OldPages},
+    notification_log::{KnownConfig, OldPages, Reached},
     state::{Downtime, group_timer},
 };
 use campana_model::{
@@ -27,6 +27,7 @@ pub struct Checkpoint {
     pub(super) image: Image,
     pub(super) pending: Sorted<Key, Pending>,
     pub(super) old_pages: OldPages,
+    pub(super) reached: Reached,
     pub(super) retention: Duration,
     pub(super) known_config: Option<Arc<KnownConfig>>,
     pub(super) records: OnCallSnapshot,
@@ -42,6 +43,7 @@ impl Checkpoint {
             image,
             pending,
             old_pages,
+            reached,
             retention,
             known_config,
             records,
@@ -61,18 +63,18 @@ impl Checkpoint {
             (key.clone(), codec::encode_stored(image.nflog.notified(key), Some(pending), retention))
         });
         let known_config = known_config.as_deref().map(KnownConfig::encode);
-        let mut encoded: Vec<_> = records
-            .encode()
-            .chain(pending)
-            .chain(old_pages.encode(retention))
-            .chain(known_config)
-            .collect();
+        let mut encoded: Vec<_> = records.encode().chain(pending).chain(known_config).collect();
         encoded.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
-        // On-call records, pending notifications and old pages have the format of log entries, but
+        // On-call records and pending notifications have the format of log entries, but
         // are not in `image.nflog`. So they go into `Image::intents`, whose entries are written in
         // addition to the log's and replace those with the same key. `Intent::Doubted` is only the
         // wrapper for an encoded entry here: it marks no alert as unconfirmed.
         let intents = encoded.into_iter().map(|(key, entry)| (key, Intent::Doubted(entry.into())));
-        Image { groups: states, intents: Sorted::from_ascending(intents), ..image }.encode()
+        let image = Image { groups: states, intents: Sorted::from_ascending(intents), ..image };
+        let keys = Vec::from_iter(old_pages.record_keys().chain(reached.record_keys()));
+        image.encode_with(&keys, &|key| {
+            let record = old_pages.record(key, retention).or_else(|| reached.record(key));
+            record.expect("one of the two has listed the key")
+        })
     }
 }

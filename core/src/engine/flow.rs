@@ -489,6 +489,7 @@ impl Engine {
         self.dispatcher.sweep(&self.state);
         let Parts { cx, notifier, .. } = self.parts(now);
         notifier.sweep(&cx);
+        cx.log.sweep_reached();
         if let Some(cluster) = self.replication.cluster() {
             let is_member = |name: &str| cluster.members().any(|member| *member.name == *name);
             self.observers.metrics_mut().gossip.retain_peers(is_member);
@@ -551,6 +552,9 @@ impl Engine {
             dispatcher.notification(state, id, &flush, &mut events);
         }
         let steps = on_call.on_flush(&mut cx, &config, id, &flush, &in_progress.resolved);
+        if !in_progress.resolved.is_empty() {
+            notifier::watch_resolved(&mut cx, id, &in_progress.resolved);
+        }
         if !in_progress.resolved.is_empty() && cx.log.may_have_deferred() {
             notifier::withdraw_resolved_muted(&mut cx, id);
         }
@@ -698,6 +702,7 @@ impl Engine {
             Report::Decided(id, decision) => self.report(now, &Observation::Decided(id, decision)),
             Report::Delayed(id, wait) => self.report(now, &Observation::Delayed(id, wait)),
             Report::Settled(key) => self.report(now, &Observation::Settled(&key)),
+            Report::Refused(key, pages) => self.report(now, &Observation::Refused(&key, &pages)),
             Report::NewError(error, cause) => {
                 self.report(now, &Observation::NewError(&error, cause))
             }
@@ -743,8 +748,11 @@ impl Engine {
             self.notifier.deliveries_mut().set_intent_write(delivery, write);
         }
         let is_shared = change == notification_log::Change::Shared && self.replication.is_enabled();
-        let is_evidence =
-            !self.records.is_empty() && !matches!(change, notification_log::Change::Pending(_));
+        let is_entry = !matches!(change, notification_log::Change::Pending(_));
+        if is_entry && !self.nflog.reached().is_empty() {
+            notifier::note_deliveries(&mut self.parts(now).cx, &key);
+        }
+        let is_evidence = is_entry && !self.records.is_empty();
         if !is_shared && !is_evidence {
             return;
         }

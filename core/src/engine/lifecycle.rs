@@ -25,7 +25,7 @@ use campana_dispatch::{
     dispatcher::{self, Dispatcher},
     naming::integration_name,
     notification_log::{
-        Abandoned, KnownConfig, MovedPending, Mover, NotificationLog, ReturnedEntries,
+        Abandoned, KnownConfig, MovedPending, Mover, NotificationLog, Reached, ReturnedEntries,
     },
     notifier::Notifier,
     on_call::{OnCall, acknowledge},
@@ -77,6 +77,7 @@ impl Engine {
         // If Alertmanager has run since, its configuration was the last one, and is unknown.
         let last_config =
             KnownConfig::extract(&mut saved.nflog).filter(|_| saved.merged_after.is_none());
+        let reached = Reached::extract(&mut saved.nflog);
         let has_dropped = saved.drop_inhibited(now.wall, &config.inhibit_rules);
 
         let user_agent = format!("Alertmanager/{}", Build::this().compatible);
@@ -114,6 +115,7 @@ impl Engine {
         engine.notifier.configure(now.instant, &config);
         engine.observers.configure(now, &config, &engine.settings, &mut engine.effects);
         engine.report(now, &Observation::Started);
+        engine.nflog.restore_reached(reached);
         let (abandoned, redirected) = engine.restore(now, saved, last_config);
         if has_dropped {
             // The stored state still has those alerts, but no longer their sources.
@@ -190,7 +192,7 @@ impl Engine {
         let last_outline = last_config.outline.clone();
         self.nflog.set_known_config(last_config, needs_journaling);
         let mover = if self.replication.has_peers() { Mover::ThisMember } else { Mover::Alone };
-        let redirected = self.nflog.move_with_integrations(now.wall, &outline, mover);
+        let redirected = self.nflog.move_with_integrations(now.wall, self.state.config(), mover);
         self.nflog.name_destinations(now.wall, usize::MAX);
         let logged_at =
             self.nflog().all().map(|(_, entry)| entry.timestamp).fold(logged_at, Ord::max);
@@ -225,7 +227,7 @@ impl Engine {
         if self.nflog().all().next().is_some() {
             self.store_known_config(now);
         }
-        let abandoned = self.move_pending(now, true);
+        let abandoned = self.move_pending(now);
         for timer in self.state.resume_groups(now, saved.groups) {
             self.storage.note_timer(now.instant, timer);
         }
@@ -376,13 +378,11 @@ impl Engine {
         self.reloader.compare_shifts(now.wall, old_roster, new_roster, &mut self.effects);
     }
 
-    /// Moves pending alerts to the groups that they have now, if they `may_have_moved`, and returns
-    /// those that no integration can get any more.
-    fn move_pending(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
-        let Parts { cx, notifier, .. } = self.parts(now);
-        let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
-        let MovedPending { still_pending, abandoned } =
-            cx.log.move_pending(&cx.state, cx.records.overrides(), may_have_moved, has_digest);
+    /// Moves pending alerts to the groups that they have now, and returns those that no integration
+    /// can get any more.
+    fn move_pending(&mut self, now: Now) -> Vec<Abandoned> {
+        let Parts { mut cx, notifier, .. } = self.parts(now);
+        let MovedPending { still_pending, abandoned } = notifier.move_pending(&mut cx);
         for id in still_pending {
             self.place(now, id);
         }
@@ -399,9 +399,9 @@ impl Engine {
             Some(0) => Mover::ThisMember,
             Some(_) => Mover::FirstMember,
         };
-        let redirected = cx.log.move_with_integrations(now.wall, &cx.state.config.outline, mover);
+        let redirected = cx.log.move_with_integrations(now.wall, cx.state.config, mover);
         self.report_redirected(now, redirected);
-        for alerts in &self.move_pending(now, is_regrouped) {
+        for alerts in &self.move_pending(now) {
             self.report(now, &Observation::Abandoned(alerts));
         }
         self.drain(now, Scope::Deliveries);

@@ -27,7 +27,7 @@ use campana_model::{
         firing::{End, Update},
     },
     group::{FlushResult, Groups},
-    health::Checked,
+    health::{Checked, RefusedPage},
     inhibit::Inhibitor,
     nflog,
     on_call::{Acknowledgement, OnCallStore, store::Changed},
@@ -107,6 +107,8 @@ pub(super) enum Observation<'a> {
     Abandoned(&'a Abandoned),
     /// A receipt says that a message did not arrive.
     Undelivered(&'a Undelivered),
+    /// The old pages that the integration of a key refuses, although it accepts other messages.
+    Refused(&'a nflog::Key, &'a Arc<[RefusedPage]>),
     /// The receipts or polls of an integration fail, or work.
     Checked(&'a Checked),
     /// A notification is sent with fallback text, because templates failed.

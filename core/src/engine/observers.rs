@@ -25,7 +25,7 @@ use campana_base::{
 use campana_client::{Exchange, HttpResponse, SendError};
 use campana_config::{Config, settings::Settings};
 use campana_dispatch::{
-    delivery::{Deliveries, End, Finished},
+    delivery::{Deliveries, End, Finished, HealthEffect, Role},
     naming::{integration_id, integration_id_of, integration_name},
     notification_log::Abandoned,
 };
@@ -590,13 +590,15 @@ impl Observers {
                 let slot = slot(&attempt.receiver, &attempt.integration);
                 let now = cx.now.wall;
                 let change = match &attempt.error {
+                    // A summary of old pages makes one attempt, and its end says whether it counts.
+                    Some(_) if attempt.role == Role::OldSummary && attempt.pause.is_none() => None,
                     Some(error) => self.health.failed(&slot, now, error, attempt.pause, false),
                     None if attempt.failed => None,
                     None => self.health.delivered(&slot, &attempt.group_key, now, attempt.waited),
                 };
                 change.map(|change| health_changed(&slot, change))
             }
-            Observation::Finished(Finished { plan, end, .. }) => match end {
+            Observation::Finished(Finished { plan, end, health_effect, .. }) => match end {
                 End::Skipped(SkipReason::ClaimedByPeer | SkipReason::Reconfigured)
                 | End::Failed { cause: FailureReason::ContextCanceled, .. } => None,
                 End::Delivered(_) | End::Skipped(_) => {
@@ -608,16 +610,22 @@ impl Observers {
                 }
                 End::Failed { error, .. } => {
                     let slot = slot(&plan.notification.receiver, &plan.integration);
-                    let error = Arc::from(&**error);
-                    let change = self.health.failed(&slot, cx.now.wall, &error, None, true);
+                    let (now, group_key) = (cx.now.wall, &plan.notification.group_key);
+                    let change = match health_effect {
+                        HealthEffect::Counts => {
+                            self.health.failed(&slot, now, &Arc::from(&**error), None, true)
+                        }
+                        HealthEffect::Excuses => self.health.excuse(&slot, group_key, now),
+                        HealthEffect::None => {
+                            self.health.settled(&slot, group_key);
+                            None
+                        }
+                    };
                     change.map(|change| health_changed(&slot, change))
                 }
             },
             Observation::Undelivered(undelivered) => {
-                let receiver = undelivered.key.receiver.clone();
-                let integration = integration_id_of(&undelivered.key);
-                self.health
-                    .retract(&IntegrationKey { receiver, integration }, undelivered.lost_at?);
+                self.health.retract(&slot_of(&undelivered.key), undelivered.lost_at?);
                 None
             }
             Observation::Checked(checked) => {
@@ -625,11 +633,11 @@ impl Observers {
                 self.health.checked(checked, cx.now.wall).map(|change| health_changed(slot, change))
             }
             Observation::Settled(key) => {
-                let slot = IntegrationKey {
-                    receiver: key.receiver.clone(),
-                    integration: integration_id_of(key),
-                };
-                self.health.settled(&slot, &key.group_key);
+                self.health.settled(&slot_of(key), &key.group_key);
+                None
+            }
+            Observation::Refused(key, pages) => {
+                self.health.set_refused(&slot_of(key), Arc::clone(pages));
                 None
             }
             Observation::Configured(config) => {
@@ -651,6 +659,10 @@ impl Observers {
 
 fn slot(receiver: &Arc<str>, integration: &Integration) -> IntegrationKey {
     IntegrationKey { receiver: receiver.clone(), integration: integration_id(integration) }
+}
+
+fn slot_of(key: &nflog::Key) -> IntegrationKey {
+    IntegrationKey { receiver: key.receiver.clone(), integration: integration_id_of(key) }
 }
 
 fn health_changed(slot: &IntegrationKey, change: health::Change) -> Event {

@@ -150,13 +150,25 @@ pub struct Image {
 impl Image {
     /// Encodes the file.
     pub fn encode(self) -> Vec<u8> {
+        self.encode_with(&[], &|_| unreachable!("there is no further key"))
+    }
+
+    /// Encodes the file with further log records. Each is built only while it is written, because
+    /// all of them together can take several times the memory of the file.
+    pub fn encode_with(
+        self,
+        keys: &[nflog::Key],
+        record: &dyn Fn(&nflog::Key) -> nflog::Entry,
+    ) -> Vec<u8> {
         let Self { alerts, silences, nflog, intents, groups, health, journal } = self;
         let begun: Vec<_> = intents.iter().map(|(key, it)| (key, it.entry())).collect();
-        let mut records = Vec::with_capacity(nflog.len() + begun.len());
+        let mut records = Vec::with_capacity(nflog.len() + begun.len() + keys.len());
         let entries = nflog.all().filter(|(key, _)| intents.get(key).is_none());
         records.extend(entries.map(|(key, entry)| (key, EntryRef::Typed(entry))));
         records.extend(begun.iter().map(|(key, entry)| (*key, EntryRef::Encoded(entry))));
-        if !begun.is_empty() {
+        let unbuilt = Vec::from_iter(keys.iter().map(|key| UnbuiltEntry { key, record }));
+        records.extend(unbuilt.iter().map(|entry| (entry.key, EntryRef::Unbuilt(entry))));
+        if !begun.is_empty() || !keys.is_empty() {
             records.sort_unstable_by_key(|(key, _)| *key);
         }
         SavedRef::new(&alerts, &silences, records, &groups, journal).encode(&health::kept(&health))
@@ -219,12 +231,25 @@ fn header(length: usize, checksum: u32) -> [u8; HEADER] {
     header
 }
 
-/// A log entry in either form. Both serialize alike.
+/// A log entry in any form. All serialize alike.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum EntryRef<'a> {
     Typed(&'a nflog::Notified),
     Encoded(&'a nflog::Entry),
+    Unbuilt(&'a UnbuiltEntry<'a>),
+}
+
+/// A log entry that is built when it is serialized.
+struct UnbuiltEntry<'a> {
+    key: &'a nflog::Key,
+    record: &'a dyn Fn(&nflog::Key) -> nflog::Entry,
+}
+
+impl Serialize for UnbuiltEntry<'_> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        (self.record)(self.key).serialize(serializer)
+    }
 }
 
 /// A borrowed form of the state that a checkpoint holds.

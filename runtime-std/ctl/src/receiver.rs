@@ -66,11 +66,20 @@ struct Health {
     waiting: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     waiting_since: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    refused_pages: Vec<RefusedPage>,
     #[serde(skip_serializing_if = "Option::is_none")]
     paused_until: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     delivered_at: Option<String>,
     delivered_in_last_day: u64,
+}
+
+/// An old page that a working integration refuses.
+#[derive(Deserialize, Serialize)]
+struct RefusedPage {
+    alert: String,
+    error: String,
 }
 
 /// The result of testing one integration.
@@ -151,7 +160,12 @@ impl Health {
             None => more.push("nothing delivered yet".to_owned()),
         }
         let state = if self.state == "fails" { "FAILS" } else { &self.state };
-        row(&[&self.receiver, &self.integration, state, &more.join("; ")])
+        let mut lines = row(&[&self.receiver, &self.integration, state, &more.join("; ")]);
+        for RefusedPage { alert, error } in &self.refused_pages {
+            let text = format!("refuses the resolved alert {alert}: {}", error.trim_end());
+            lines += &row(&["", "", "", &text]);
+        }
+        lines
     }
 }
 

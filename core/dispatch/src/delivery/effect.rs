@@ -14,7 +14,7 @@ use campana_integrations::{
 };
 use campana_model::nflog;
 
-use super::plan::Plan;
+use super::plan::{Plan, Role};
 
 /// The counters that effects take their ids from; shared with the rest of the node.
 #[derive(Clone, Debug, Default)]
@@ -149,6 +149,8 @@ pub struct Attempted {
     pub receiver: Arc<str>,
     /// The key of the notified group.
     pub group_key: Arc<str>,
+    /// The kind of its delivery.
+    pub role: Role,
     /// When the attempt began.
     pub began: Instant,
     /// The duration of the attempt.
@@ -180,10 +182,25 @@ pub struct Finished {
     pub attempts: u32,
     /// Whether a request was aborted without a response, so that the service may have accepted it.
     pub is_unsure: bool,
+    /// Whether the last response to a summary of old pages has said that it is too large.
+    pub is_too_large: bool,
+    /// What a failure says about the integration.
+    pub health_effect: HealthEffect,
     /// The integration's data for the group's next notification; `None` keeps the stored data.
     pub store: Option<BTreeMap<String, nflog::Value>>,
     /// The time from the first attempt to the end.
     pub took: Duration,
+}
+
+/// What a failed delivery says about the health of its integration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HealthEffect {
+    /// The integration fails.
+    Counts,
+    /// Its old pages have turned out to be the cause, also of their earlier failures.
+    Excuses,
+    /// Nothing, because its old pages are known to be refused.
+    None,
 }
 
 impl Finished {

@@ -17,6 +17,7 @@ use campana_base::{
     time::Timestamp,
 };
 use campana_config::{Config, Receiver};
+use campana_labels::Labels;
 use campana_model::{
     alert,
     digest_key::{self, is_digest},
@@ -63,6 +64,8 @@ struct LastState {
     may_be_firing: bool,
     /// The timestamp of the group's log entry.
     at: Timestamp,
+    /// See [`NotificationLog::delivered_at`].
+    delivered_at: Option<Timestamp>,
 }
 
 impl EntryGroups {
@@ -112,11 +115,16 @@ pub fn is_outside(now: Timestamp, entry: &alert::Entry) -> bool {
 
 /// Returns the key of the group that an alert belongs to under a route.
 pub fn group_key(route: &Route, entry: &alert::Entry) -> Arc<str> {
-    route.group_key(&route.group_labels(&entry.alert.labels)).into()
+    group_key_of(route, &entry.alert.labels)
+}
+
+/// As [`group_key`], for the labels of an alert.
+pub(crate) fn group_key_of(route: &Route, labels: &Labels) -> Arc<str> {
+    route.group_key(&route.group_labels(labels)).into()
 }
 
 /// Returns the keys of all integrations of a receiver for a group.
-pub(super) fn keys_of<'a>(
+pub(crate) fn keys_of<'a>(
     receiver: Option<&'a Receiver>,
     group_key: Arc<str>,
 ) -> impl Iterator<Item = Key> + 'a {
@@ -137,24 +145,34 @@ impl NotificationLog {
         entry: &alert::Entry,
         key: &Key,
     ) -> Vec<Key> {
-        let config = state.config;
-        if config.integration(key).is_none() {
+        if state.config.integration(key).is_none() {
             return Vec::new();
         }
-        let routes = entry.routes.iter().map(|&route| config.tree.route(route));
-        let like = |route| Key { group_key: group_key(route, entry), ..key.clone() };
-        let own = routes.clone().filter(|route| config.can_notify(route, &key.receiver));
-        let mut keys = Vec::from_iter(own.map(like));
-        let schedules = &config.extensions().schedules;
-        if self.responders.can_notify(schedules, [entry.nflog_hash], &key.receiver) {
-            let kept = routes.map(like).find(|other| other == key);
-            let moved = || like(config.responder_route(&entry.alert.labels, state.now.wall));
-            let added = kept.unwrap_or_else(moved);
-            if !keys.contains(&added) {
-                keys.push(added);
+        let routes = entry.routes.iter().map(|&route| state.config.tree.route(route));
+        let own = self.routes_to(state, (entry.nflog_hash, &entry.alert.labels), routes, key);
+        own.iter().map(|route| Key { group_key: group_key(route, entry), ..key.clone() }).collect()
+    }
+
+    /// Returns the routes by which the receiver of `key` can be notified of an alert that has these
+    /// `routes`. A responder keeps the group of `key` for as long as the alert has that group.
+    pub(crate) fn routes_to<'a>(
+        &self,
+        state: &StateRef<'a>,
+        (hash, labels): (u64, &Labels),
+        mut routes: impl Iterator<Item = &'a Route> + Clone,
+        key: &Key,
+    ) -> Vec<&'a Route> {
+        let config = state.config;
+        let mut own =
+            Vec::from_iter(routes.clone().filter(|route| config.can_notify(route, &key.receiver)));
+        if self.responders.can_notify(&config.extensions().schedules, [hash], &key.receiver) {
+            let kept = routes.find(|route| group_key_of(route, labels) == key.group_key);
+            let added = kept.unwrap_or_else(|| config.responder_route(labels, state.now.wall));
+            if own.iter().all(|route| route.id != added.id) {
+                own.push(added);
             }
         }
-        keys
+        own
     }
 
     /// Returns the receivers that have an entry or pending alerts in a group and that `select`
@@ -298,22 +316,20 @@ impl NotificationLog {
         for (_, group) in state.groups.iter().filter(|(_, group)| group.flushes == 0) {
             let receiver = state.config.receiver(&state.config.tree.route(group.route).receiver);
             for key in keys_of(receiver, group.key.clone()) {
-                let differs = |(id, entry): &(AlertId, &alert::Entry)| {
-                    let Some(last) = self.last_state(old.of(*id), entry, &key) else {
-                        return false;
-                    };
-                    if self.may_be_firing(&key, entry.nflog_hash) {
+                let to_mark = |&id: &AlertId| {
+                    let entry = state.alert(id);
+                    let last = self.last_state(old.of(id), entry, &key)?;
+                    let differs = if self.may_be_firing(&key, entry.nflog_hash) {
                         // The former group has sent the resolution after this entry was written.
                         !last.may_be_firing
                             && self.get(&key).is_some_and(|own| last.at > own.timestamp)
                     } else {
                         last.may_be_firing
-                    }
+                    };
+                    differs.then_some((entry.nflog_hash, last.delivered_at))
                 };
-                let members = group.members.iter().map(|&id| (id, state.alert(id)));
-                let hashes: Vec<u64> =
-                    members.filter(differs).map(|(_, entry)| entry.nflog_hash).collect();
-                self.mark_unconfirmed(state.now.wall, &key, &hashes);
+                let alerts = Vec::from_iter(group.members.iter().filter_map(to_mark));
+                self.mark_moved(state.now.wall, &key, &alerts);
             }
         }
     }
@@ -336,7 +352,9 @@ impl NotificationLog {
             let is_in_flight = self.pending(&key).is_some_and(|pending| has(&pending.sent, hash));
             let may_be_firing = is_in_flight || last.is_some_and(|last| last.is_open(hash));
             let at = last.map_or(Timestamp::EPOCH, |last| last.timestamp);
-            (may_be_firing || has(&last?.resolved, hash)).then_some(LastState { may_be_firing, at })
+            let delivered_at = self.delivered_at(&key, hash);
+            let state = LastState { may_be_firing, at, delivered_at };
+            (may_be_firing || has(&last?.resolved, hash)).then_some(state)
         });
         states.max_by_key(|state| state.at)
     }
@@ -433,7 +451,7 @@ impl NotificationLog {
             return Vec::new();
         }
         let mut marked = Vec::new();
-        let mut marks: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
+        let mut marks: BTreeMap<Key, Vec<(u64, Option<Timestamp>)>> = BTreeMap::new();
         for (id, entry) in state.alerts.iter() {
             for &(from, at) in open.get(&entry.nflog_hash).into_iter().flatten() {
                 // A later notification of the current group takes precedence.
@@ -444,13 +462,14 @@ impl NotificationLog {
                 };
                 let keys = self.keys_like(state, entry, from).into_iter().filter(|to| to != from);
                 for to in keys.filter(needs_mark) {
-                    marks.entry(to).or_default().push(entry.nflog_hash);
+                    let delivered_at = self.delivered_at(from, entry.nflog_hash);
+                    marks.entry(to).or_default().push((entry.nflog_hash, delivered_at));
                     marked.push(id);
                 }
             }
         }
-        for (key, hashes) in &marks {
-            self.mark_unconfirmed(state.now.wall, key, hashes);
+        for (key, alerts) in &marks {
+            self.mark_moved(state.now.wall, key, alerts);
         }
         marked
     }

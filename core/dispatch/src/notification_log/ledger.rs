@@ -122,7 +122,12 @@ impl NotificationLog {
                 self.set_pending(since, key, union(self.pending_alerts(key), alerts), None);
             }
             Cause::Undelivered(alerts, since) => {
-                if self.get(key).is_none_or(|entry| alerts.iter().any(|hash| entry.fires(*hash))) {
+                let has_any = |entry: &Notified| {
+                    alerts
+                        .iter()
+                        .any(|&hash| entry.fires(hash) || entry.inherited_at(hash).is_some())
+                };
+                if self.get(key).is_none_or(has_any) {
                     self.mark_unconfirmed(now, key, alerts);
                 }
                 self.apply(now, key, Cause::Due(alerts, since));

@@ -1,9 +1,10 @@
 //! Old pages: pages of resolved alerts that have left their groups and wait for a summary.
 //!
-//! Each has a copy of its alert, and a stored record of its own, so that a change writes only that
-//! page. They are local to this member.
+//! Each has a stored record of its own, so that a change writes only that page. The pages of one
+//! alert share its texts, in memory and on disk. They are local to this member.
 
 mod record;
+mod texts;
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::{cmp::Reverse, time::Duration};
@@ -20,11 +21,21 @@ use campana_model::{
 };
 use serde::{Deserialize, Serialize};
 
+use self::texts::Texts;
 use super::{Change, NotificationLog};
 
 /// Maximum old pages of one integration, so that an outage of days has bounded memory. The least
 /// important ones beyond it are abandoned. As many again can wait for a resolution or a receipt.
 pub const OLD_PAGES_MAX: usize = 1000;
+
+/// Maximum memory of all old pages together. Beyond it, the integration with the most abandons its
+/// least important ones.
+pub const OLD_PAGES_BYTES_MAX: usize = 32 << 20;
+
+/// The memory of a page besides its strings: the page itself, and its nodes in the tables.
+const PAGE_BYTES: usize = 400;
+
+const _: () = assert!(size_of::<OldPage>() < PAGE_BYTES);
 
 /// The page of a resolved alert that an integration has not got.
 #[derive(Clone, Debug)]
@@ -41,6 +52,8 @@ pub struct OldPage {
     pub(crate) recipients: Vec<String>,
     pub(crate) origin: Origin,
     pub(crate) stage: Stage,
+    /// The permanent error with which the service has refused it, although it accepts others.
+    pub(crate) refusal: Option<Arc<str>>,
 }
 
 /// Why a page has left its group.
@@ -89,6 +102,17 @@ type Pages = BTreeMap<u64, Arc<OldPage>>;
 pub struct OldPages {
     /// By [`old_pages_key`]. No table is empty.
     by_integration: BTreeMap<Key, Arc<Pages>>,
+    texts: Texts,
+    /// The sum of [`OldPage::own_bytes`].
+    own_bytes: usize,
+}
+
+/// The records that a start has read so far. A page and its text come in any order.
+#[derive(Default)]
+pub(super) struct StoredPages {
+    /// Each with the ID of its text, unless its own record has that.
+    pages: Vec<(OldPage, Option<u64>)>,
+    texts: BTreeMap<u64, record::Text>,
 }
 
 /// Returns the key that the old pages of all groups share at the integration of `key`.
@@ -118,6 +142,31 @@ impl OldPage {
     /// Returns when it is abandoned.
     pub(crate) fn kept_until(&self, retention: Duration) -> Timestamp {
         self.copy.alert.ends_at.at + retention
+    }
+
+    /// Returns when it left its group.
+    pub(crate) const fn became_old_at(&self) -> Timestamp {
+        match self.origin {
+            Origin::Outage { old_at, .. } => old_at,
+            Origin::FailedReceipt { sent_at } => sent_at,
+        }
+    }
+
+    /// Returns the same page for another key. A refusal concerns only the service that has made it.
+    pub(crate) fn under(&self, key: Key) -> Self {
+        Self { key, refusal: None, ..self.clone() }
+    }
+
+    /// Returns its memory, as if it shared its alert with no other page.
+    pub(crate) fn bytes(&self) -> usize {
+        self.own_bytes() + texts::bytes(&self.copy.alert)
+    }
+
+    fn own_bytes(&self) -> usize {
+        let labels = self.group_labels.as_bytes().len() + self.route_labels.as_bytes().len();
+        let recipients: usize = self.recipients.iter().map(String::len).sum();
+        let refusal = self.refusal.as_ref().map_or(0, |error| error.len());
+        PAGE_BYTES + self.key.group_key.len() + labels + recipients + refusal
     }
 
     /// Returns its alert as a page has it.
@@ -150,35 +199,65 @@ impl OldPages {
         self.by_integration.get(&old_pages_key(key))?.get(&page_id(&key.group_key, hash))
     }
 
-    /// Returns the records of all, for a checkpoint.
-    pub fn encode(&self, retention: Duration) -> impl Iterator<Item = (Key, Entry)> {
-        let all = self.by_integration.values().flat_map(|pages| pages.values());
-        all.map(move |page| (record::key(page), record::encode(page, retention)))
+    /// Returns the pages of all integrations.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Arc<OldPage>> {
+        self.by_integration.values().flat_map(|pages| pages.values())
     }
 
-    /// Returns the record to journal under a key, if that is the key of an old page's record.
+    /// Returns the labels of the alerts that wait for a summary or its resolution.
+    pub fn alerts(&self) -> impl Iterator<Item = &Labels> {
+        self.iter().map(|page| &page.copy.alert.labels)
+    }
+
+    /// Returns the memory of all pages and their alerts.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.own_bytes + self.texts.bytes()
+    }
+
+    /// Returns the keys of all records, for a checkpoint.
+    pub fn record_keys(&self) -> impl Iterator<Item = Key> {
+        self.iter().map(|page| record::key(page)).chain(self.texts.ids().map(record::text_key))
+    }
+
+    /// Returns the record to store under a key, if that is the key of a page or of a text.
     #[inline]
-    pub(super) fn record(&self, key: &Key, retention: Duration) -> Option<Entry> {
+    pub fn record(&self, key: &Key, retention: Duration) -> Option<Entry> {
+        if let Some(id) = record::text_id(key) {
+            return Some(self.texts.get(id).map_or_else(record::removal, record::encode_text));
+        }
         let id = record::id(key)?;
         let page = self.by_integration.get(&old_pages_key(key)).and_then(|pages| pages.get(&id));
         Some(page.map_or_else(record::removal, |page| record::encode(page, retention)))
     }
 
-    /// Takes a stored record if it is that of an old page, and returns whether it is.
-    #[inline]
-    pub(super) fn restore(&mut self, key: &Key, entry: &Entry) -> bool {
-        if record::id(key).is_none() {
-            return false;
-        }
-        if let Some(page) = record::decode(key, entry) {
-            self.insert(page);
-        }
-        true
+    /// Adds a page. Returns the texts that have thereby come or gone.
+    fn insert(&mut self, mut page: OldPage) -> [Option<u64>; 2] {
+        let added = self.texts.share(&mut page.copy.alert);
+        self.own_bytes += page.own_bytes();
+        let pages = self.by_integration.entry(old_pages_key(&page.key)).or_default();
+        let replaced = Arc::make_mut(pages).insert(page.id(), Arc::new(page));
+        [added, replaced.and_then(|replaced| self.release(&replaced))]
     }
 
-    fn insert(&mut self, page: OldPage) {
-        let pages = self.by_integration.entry(old_pages_key(&page.key)).or_default();
-        Arc::make_mut(pages).insert(page.id(), Arc::new(page));
+    /// Accounts for a page that has left its table. Returns its text if no other page has that.
+    fn release(&mut self, page: &OldPage) -> Option<u64> {
+        self.own_bytes -= page.own_bytes();
+        self.texts.release(&page.copy.alert)
+    }
+}
+
+impl StoredPages {
+    /// Takes a stored record if it is that of an old page or of a text, and returns whether it is.
+    #[inline]
+    pub(super) fn take(&mut self, key: &Key, entry: &Entry) -> bool {
+        if let Some(id) = record::text_id(key) {
+            self.texts.extend(record::decode_text(entry).map(|text| (id, text)));
+        } else if record::id(key).is_some() {
+            self.pages.extend(record::decode(key, entry));
+        } else {
+            return false;
+        }
+        true
     }
 }
 
@@ -186,6 +265,27 @@ impl NotificationLog {
     /// Returns the pages of resolved alerts that have left their groups, for all integrations.
     pub const fn old_pages(&self) -> &OldPages {
         &self.old_pages
+    }
+
+    /// Continues with the old pages of the last run.
+    pub(super) fn restore_old_pages(&mut self, StoredPages { pages, texts }: StoredPages) {
+        for (mut page, text_id) in pages {
+            let text = text_id.and_then(|id| texts.get(&id));
+            if let Some(text) = text {
+                page.copy.alert.annotations = text.annotations.clone();
+                page.copy.alert.generator_url = text.generator_url.clone();
+            }
+            let changed = self.old_pages.insert(page);
+            // The next record of the page will refer to its text, so the disk must have that.
+            if text.is_none() {
+                self.note_texts(changed);
+            }
+        }
+    }
+
+    fn note_texts(&mut self, ids: impl IntoIterator<Item = Option<u64>>) {
+        let keys = ids.into_iter().flatten().map(record::text_key);
+        self.changes.extend(keys.map(|key| (key, Change::Local)));
     }
 
     /// Adds an old page. The firings of an alert that flaps become one page, of the last firing.
@@ -209,8 +309,11 @@ impl NotificationLog {
                 page.recipients.dedup();
             }
         }
-        self.changes.push_back((record::key(&page), Change::Local));
-        self.old_pages.insert(page);
+        let key = record::key(&page);
+        let [added, removed] = self.old_pages.insert(page);
+        self.note_texts([added]);
+        self.changes.push_back((key, Change::Local));
+        self.note_texts([removed]);
     }
 
     /// Removes an old page, unless another one has replaced it.
@@ -223,13 +326,24 @@ impl NotificationLog {
                 self.old_pages.by_integration.remove(&integration);
             }
             self.changes.push_back((record::key(page), Change::Local));
+            let removed = self.old_pages.release(page);
+            self.note_texts([removed]);
+        }
+    }
+
+    /// Sets or clears the refusal of an old page, unless another page has replaced it.
+    pub(crate) fn set_refusal(&mut self, page: &Arc<OldPage>, refusal: Option<Arc<str>>) {
+        let pages = self.old_pages.by_integration.get(&old_pages_key(&page.key));
+        let stored = pages.and_then(|pages| pages.get(&page.id()));
+        if page.refusal != refusal && stored.is_some_and(|stored| Arc::ptr_eq(stored, page)) {
+            self.add_old_page(OldPage { refusal, ..(**page).clone() });
         }
     }
 
     /// Gives old pages the keys of their integrations in another configuration, or of those that
     /// replace them. A page without `destinations` stays.
     pub(super) fn move_old_pages(&mut self, destinations: impl Fn(&Key) -> Vec<Key>) {
-        let all = self.old_pages.by_integration.values().flat_map(|pages| pages.values());
+        let all = self.old_pages.iter();
         let mut moves = Vec::from_iter(all.map(|page| (page.clone(), destinations(&page.key))));
         moves.retain(|(_, keys)| !keys.is_empty());
         // All are removed first, because one move's source can be another's destination.
@@ -238,7 +352,7 @@ impl NotificationLog {
         }
         for (page, keys) in moves {
             for key in keys {
-                self.add_old_page(OldPage { key, ..(*page).clone() });
+                self.add_old_page(page.under(key));
             }
         }
     }

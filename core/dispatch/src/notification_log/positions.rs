@@ -4,7 +4,10 @@
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use campana_base::time::Timestamp;
-use campana_config::outline::{IntegrationOutline, Outline};
+use campana_config::{
+    Config,
+    outline::{IntegrationOutline, Outline},
+};
 use campana_model::nflog::{
     Key, Notified, Pending,
     hashes::{has, sorted, union},
@@ -13,7 +16,7 @@ use campana_model::nflog::{
 use campana_storage::history::detail::Redirected;
 
 use super::{
-    Cause, Change, KnownConfig, NotificationLog, RELOAD_SPREAD_MAX, REVISION_LIFE_MIN,
+    Cause, Change, KnownConfig, NotificationLog, OldPage, RELOAD_SPREAD_MAX, REVISION_LIFE_MIN,
     destinations::reach_after,
     pairing::{Arrival, Changes, Position},
 };
@@ -40,20 +43,25 @@ struct Move {
 }
 
 impl NotificationLog {
-    /// Continues under a `new` configuration. Pending alerts move along with their integrations, or
+    /// Continues under another configuration. Pending alerts move along with their integrations, or
     /// to those that replace them. The entries move too, with the pages of single recipients.
     /// Returns the integrations that have kept their positions, and none of their destinations.
     pub fn move_with_integrations(
         &mut self,
         now: Timestamp,
-        new: &Arc<Outline>,
+        config: &Config,
         mover: Mover,
     ) -> Vec<Redirected> {
+        let new = &config.outline;
         let Some(old) = self.known_config.clone().filter(|old| old.outline != *new) else {
             return Vec::new();
         };
+        self.follow_renames(now, &old.outline, config);
         self.set_known_config(old.followed_by(new.clone()), true);
         let changes = Changes::between(&old.outline, new);
+        let positions = changes.taken.keys().chain(changes.redirected.keys());
+        self.new_destinations =
+            positions.map(|own| (own.receiver.into(), own.kind.into(), own.index)).collect();
         self.begin_naming(now, &changes, mover);
         if !changes.taken.is_empty() {
             // An entry must have its name before it moves.
@@ -61,6 +69,25 @@ impl NotificationLog {
             self.move_state(now, &changes, &old, new, mover);
         }
         changes.wholly_redirected()
+    }
+
+    /// Returns the pages whose key has another destination since the configuration has changed, by
+    /// their keys and alerts: first the pending ones, then the old ones. Each is returned once.
+    pub(crate) fn take_redirected_pages(&mut self) -> (Vec<(Key, u64)>, Vec<Arc<OldPage>>) {
+        let positions = BTreeSet::from_iter(core::mem::take(&mut self.new_destinations));
+        if positions.is_empty() {
+            return Default::default();
+        }
+        let is_new = |key: &Key| {
+            positions.contains(&(key.receiver.clone(), key.integration.clone(), key.index))
+        };
+        let pending = self
+            .all_pending()
+            .filter(|(key, _)| is_new(key))
+            .flat_map(|(key, pending)| pending.alerts.iter().map(|hash| (key.clone(), *hash)));
+        let integrations = self.old_pages.integrations().filter(|key| is_new(key));
+        let old = integrations.flat_map(|integration| self.old_pages.of(integration));
+        (pending.collect(), old.filter(|page| !page.is_sent()).cloned().collect())
     }
 
     fn move_state(

@@ -12,27 +12,22 @@ use alloc::{
 use campana_base::{id::AlertId, time::Timestamp};
 use campana_config::Config;
 use campana_integrations::Integration;
-use campana_model::{
-    alert,
-    digest_key::is_digest,
-    nflog::{
-        Key, Notified,
-        hashes::{has, sorted, union},
-        notified::SAME_WITHIN,
-    },
-    on_call::Overrides,
-    route::Route,
+use campana_model::nflog::{
+    Key, Notified,
+    hashes::{has, sorted, union},
+    notified::SAME_WITHIN,
 };
 
 use super::{
-    Abandoned, Cause, Change, NotificationLog, REVISION_LIFE_MIN,
-    inherit::{group_key, is_same_integration, keys_of},
+    Abandoned, Cause, Change, NotificationLog, REVISION_LIFE_MIN, inherit::is_same_integration,
 };
 use crate::{sender::may_have_recipient, state::StateRef};
 
-const NOT_ROUTED: &str = "it is now routed to no integration";
-const INTEGRATION_IS_GONE: &str = "its integration was removed";
-const RECIPIENT_IS_GONE: &str = "the recipient that lacks it is no longer notified";
+/// Why a page that only one mailbox or phone number lacks is abandoned.
+pub(crate) const RECIPIENT_IS_GONE: &str = "the recipient that lacks it is no longer notified";
+
+/// Why a page is abandoned whose integration no other one replaces.
+pub(crate) const INTEGRATION_IS_GONE: &str = "its integration was removed";
 
 /// The result of moving pending alerts to their current keys.
 #[derive(Default)]
@@ -43,14 +38,18 @@ pub struct MovedPending {
     pub abandoned: Vec<Abandoned>,
 }
 
-/// Where the page of an alert goes.
-enum Destination {
-    /// To these keys, which may be just the one that it has.
-    Keys(Vec<Key>),
-    /// It ends, because the receiver that would take over has had the alert.
+/// What becomes of an undelivered page after a reload, a restart or a handoff.
+/// `notifier/facts/inheritance.rs` decides that.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Inheritance {
+    /// It keeps its key.
+    Stays,
+    /// It goes to these keys, which are at least one.
+    Moves(Vec<Key>),
+    /// It ends, because all who would take it over have got it, or have a page of their own.
     Delivered,
-    /// No integration can get it.
-    Nowhere,
+    /// No integration can get it, for this reason.
+    Abandoned(&'static str),
 }
 
 /// The changes to the log, which are collected first because each depends on the old state.
@@ -70,35 +69,19 @@ struct Moves {
 }
 
 impl NotificationLog {
-    /// Moves what recipients lack to the keys that the alerts have now: those of the same
-    /// integration or, if they are routed elsewhere, of their new receivers. Unless they
-    /// `may_have_moved`, only the alerts of removed integrations are checked.
-    pub fn move_pending(
+    /// Moves what recipients lack to the keys that the alerts have now. `pages` has the inheritance
+    /// of every stored alert among the [`sources`](Self::sources), under each of its keys.
+    pub(crate) fn relocate(
         &mut self,
         state: &StateRef<'_>,
-        overrides: &Overrides,
-        may_have_moved: bool,
-        has_digest: impl Fn(&Key) -> bool,
+        sources: &BTreeMap<u64, BTreeSet<Key>>,
+        pages: Vec<(AlertId, &Key, Inheritance)>,
     ) -> MovedPending {
-        let exists = |key: &Key| {
-            state.config.integration(key).is_some()
-                && (!is_digest(&key.group_key) || has_digest(key))
-        };
-        let is_affected =
-            |key: &Key| (may_have_moved && !is_digest(&key.group_key)) || !exists(key);
-        let sources = self.sources(state.config, is_affected);
-        if sources.is_empty() {
-            return MovedPending::default();
-        }
-
         let mut moves = Moves::default();
-        for (id, entry) in state.alerts.iter() {
-            for old in sources.get(&entry.nflog_hash).into_iter().flatten() {
-                let destination = self.destination(state, overrides, entry, old, exists(old));
-                self.plan_move(&mut moves, state, id, old, exists(old), destination);
-            }
+        for (id, old, inheritance) in pages {
+            self.plan_move(&mut moves, state, id, old, inheritance);
         }
-        self.move_common(state.now.wall, &sources, &mut moves);
+        self.move_common(state.now.wall, sources, &mut moves);
         self.move_deferred(state.now.wall, &moves);
 
         let abandoned = (moves.abandoned.into_iter()).map(|((key, reason), ids)| Abandoned {
@@ -110,7 +93,7 @@ impl NotificationLog {
     }
 
     /// Returns, for each alert, the keys that are affected and whose recipients lack it.
-    fn sources(
+    pub(crate) fn sources(
         &self,
         config: &Config,
         is_affected: impl Fn(&Key) -> bool,
@@ -129,106 +112,35 @@ impl NotificationLog {
         sources
     }
 
-    /// Finds the keys that take over an alert's page from the key `old`, which still `exists` or
-    /// not.
-    fn destination(
-        &self,
-        state: &StateRef<'_>,
-        overrides: &Overrides,
-        entry: &alert::Entry,
-        old: &Key,
-        exists: bool,
-    ) -> Destination {
-        let config = state.config;
-        let routes = entry.routes.iter().map(|route| config.tree.route(*route));
-        let schedules = &config.extensions().schedules;
-        let responder_route =
-            (self.responders.can_notify(schedules, [entry.nflog_hash], &old.receiver))
-                .then(|| config.responder_route(&entry.alert.labels, state.now.wall).id);
-        let can_notify = |route: &Route| {
-            config.can_notify(route, &old.receiver) || responder_route == Some(route.id)
-        };
-        let keeps_receiver = || {
-            config.receiver(&old.receiver).is_some_and(|receiver| !receiver.integrations.is_empty())
-                && routes.clone().any(can_notify)
-        };
-        // The receiver may have had the whole firing, by another route or integration.
-        let has_got = |key: &Key| {
-            let last = self.get(key).filter(|last| last.timestamp >= entry.alert.starts_at.at);
-            last.is_some_and(|last| {
-                has(&last.resolved, entry.nflog_hash) || entry.alert.is_resolved(last.timestamp)
-            })
-        };
-        if is_digest(&old.group_key) {
-            return Destination::Nowhere;
-        }
-        // The other integrations of the receiver have their own pages, unless they came later.
-        if !exists && keeps_receiver() {
-            let is_pending = |key: &Key| has(self.pending_alerts(key), entry.nflog_hash);
-            let lacks_page = |key: &Key| {
-                let is_delivered = self.get(key).is_some_and(|last| last.fires(entry.nflog_hash));
-                !is_delivered && !has_got(key) && !is_pending(key)
-            };
-            let own = routes.clone().filter(|route| can_notify(route));
-            let keys = own
-                .flat_map(|route| keys_of(config.receiver(&old.receiver), group_key(route, entry)));
-            let keys = Vec::from_iter(keys.filter(|key| is_pending(old) && lacks_page(key)));
-            return if keys.is_empty() { Destination::Nowhere } else { Destination::Keys(keys) };
-        }
-        let keys = self.keys_like(state, entry, old);
-        if keys.contains(old) {
-            return Destination::Keys([old.clone()].into());
-        }
-        if !keys.is_empty() {
-            return Destination::Keys(keys);
-        }
-
-        // Its own route has another receiver now, or has lost a step. The other routes take over
-        // only if that leaves nobody to notify.
-        let own = routes.clone().filter(|route| group_key(route, entry) == old.group_key);
-        let mut keys = first_keys(state, overrides, entry, own);
-        if keys.is_empty() {
-            keys = first_keys(state, overrides, entry, routes);
-        }
-        if keys.is_empty() {
-            return Destination::Nowhere;
-        }
-        if !keys.iter().all(has_got) {
-            keys.retain(|key| !has_got(key));
-        } else if keys.iter().any(|key| key.group_key == old.group_key) {
-            // A step was removed, and the first receiver has had its own page.
-            return Destination::Delivered;
-        }
-        Destination::Keys(keys)
-    }
-
-    /// Notes what follows from the destination of an alert that recipients under `old` lack.
+    /// Notes what follows from the inheritance of an alert that recipients under `old` lack.
     fn plan_move(
         &self,
         moves: &mut Moves,
         state: &StateRef<'_>,
         id: AlertId,
         old: &Key,
-        exists: bool,
-        destination: Destination,
+        inheritance: Inheritance,
     ) {
         let hash = state.alert(id).nflog_hash;
         let backlog = self.backlog(old);
         let is_common = has(backlog.common, hash);
-        let stays = matches!(&destination, Destination::Keys(keys) if keys.contains(old));
+        let stays = inheritance == Inheritance::Stays;
         let is_deferred_moving = !stays
             && backlog.is_anyone_behind(hash)
             && !may_have_changed_position(state.config, old);
         if is_deferred_moving {
             moves.left.entry(old.clone()).or_default().push(hash);
         }
-        let keys = match destination {
-            Destination::Keys(keys) if is_common || is_deferred_moving => keys,
-            Destination::Nowhere if backlog.has_page(hash) => {
-                let reason = if exists { NOT_ROUTED } else { INTEGRATION_IS_GONE };
+        let keys = match inheritance {
+            Inheritance::Stays if is_common => Vec::from([old.clone()]),
+            Inheritance::Moves(keys) if is_common || is_deferred_moving => keys,
+            Inheritance::Abandoned(reason) if backlog.has_page(hash) => {
                 return moves.abandoned.entry((old.clone(), reason)).or_default().push(id);
             }
-            Destination::Keys(_) | Destination::Delivered | Destination::Nowhere => return,
+            Inheritance::Stays
+            | Inheritance::Moves(_)
+            | Inheritance::Delivered
+            | Inheritance::Abandoned(_) => return,
         };
         let since = self.pending(old).map_or(state.now.wall, |pending| pending.since);
         let mut is_carried = false;
@@ -257,7 +169,11 @@ impl NotificationLog {
         if is_carried {
             moves.carried.push(id);
         } else if backlog.has_page(hash) && state.alert(id).alert.is_resolved(state.now.wall) {
-            moves.abandoned.entry((old.clone(), RECIPIENT_IS_GONE)).or_default().push(id);
+            let config = state.config;
+            let is_removed =
+                config.receiver(&old.receiver).is_some() && config.integration(old).is_none();
+            let reason = if is_removed { INTEGRATION_IS_GONE } else { RECIPIENT_IS_GONE };
+            moves.abandoned.entry((old.clone(), reason)).or_default().push(id);
         }
     }
 
@@ -328,26 +244,4 @@ fn may_have_changed_position(config: &Config, key: &Key) -> bool {
     let integrations = config.receiver(&key.receiver).map_or(&[][..], |own| &own.integrations);
     config.integration(key).is_none()
         && integrations.iter().any(|integration| *integration.name == *key.integration)
-}
-
-/// Returns the keys of the receivers and people whom some routes of an alert notify first. The
-/// receivers of escalation steps wait for their steps.
-fn first_keys<'a>(
-    state: &StateRef<'a>,
-    overrides: &Overrides,
-    entry: &alert::Entry,
-    routes: impl Iterator<Item = &'a Route> + Clone,
-) -> Vec<Key> {
-    let config = state.config;
-    let roster = config.roster(overrides);
-    let mut keys = Vec::new();
-    let first = routes.clone().flat_map(|route| {
-        roster.selected(&route.receiver, state.now.wall).chain([&route.receiver])
-    });
-    for name in BTreeSet::from_iter(first) {
-        for route in routes.clone().filter(|route| config.can_notify(route, name)) {
-            keys.extend(keys_of(config.receiver(name), group_key(route, entry)));
-        }
-    }
-    keys
 }

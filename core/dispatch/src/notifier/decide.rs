@@ -1,14 +1,18 @@
 //! The decision about the notification of a group or a digest, which is made before every attempt.
 //! [`Notifier::run_stages`] has the order of the stages.
 
-use alloc::{boxed::Box, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use campana_base::id::{DeliveryId, GroupId};
 use campana_integrations::Integration;
 use campana_model::{
     group::KeepResolved,
-    nflog::{Decision, Notified, Reason, SkipReason, hashes::has, notified::Deferred},
+    nflog::{
+        Decision, Key, Notified, Reason, SkipReason,
+        hashes::{has, sorted},
+        notified::Deferred,
+    },
 };
 
 use super::{
@@ -16,8 +20,10 @@ use super::{
     facts::{
         audience::{self, Audience, IntegrationData},
         due,
+        inheritance::HeldPage,
         open::Admission,
         peer_log::PeerLog,
+        reached::Firing,
         report::Report,
         retention::page_life,
         verdict::{Delay, Verdict, Wait},
@@ -34,7 +40,7 @@ use super::{
 use crate::{
     context::Context,
     delivery::{Basis, Plan},
-    notification_log::{Backlog, Cause, integration_data},
+    notification_log::{Backlog, Cause, Inheritance, integration_data},
     on_call,
 };
 
@@ -418,20 +424,34 @@ impl Notifier {
     ) {
         let key = &plan.log_key;
         let Some(since) = cx.log.pending(key).map(|pending| pending.since) else { return };
-        let successors = match group.and_then(|group| cx.state.groups.get(group)) {
-            Some(group) if duties.is_off_duty => {
-                let source = &cx.state.config.tree.route(group.route).receiver;
-                due::successor_keys(cx, source, &cx.log.responders_of(key), key, since)
-            }
-            None if self.fallbacks.is_off_duty(cx, key) => {
-                self.fallbacks.successor_keys(cx, key).unwrap_or_default()
-            }
-            Some(_) | None => Vec::new(),
+        let route = match group.and_then(|group| cx.state.groups.get(group)) {
+            Some(group) if duties.is_off_duty => Some(cx.state.config.tree.route(group.route)),
+            None if self.fallbacks.is_off_duty(cx, key) => None,
+            Some(_) | None => return,
         };
-        if successors.is_empty() {
-            return;
+        let responders = cx.log.responders_of(key);
+        let mut inherited = BTreeMap::<Key, Vec<u64>>::new();
+        for copy in plan.notification.alerts.iter().filter(|copy| has(&draft.pending, copy.hash)) {
+            let firing = &Firing::of_copy(cx, copy);
+            let page = HeldPage { key, firing, is_over: true };
+            let heirs = match route {
+                Some(route) => page.heirs_by_handoff(cx, route, &responders, since),
+                None => self.fallbacks.heirs(cx, key),
+            };
+            match page.bequeath(cx, heirs, &[]) {
+                Inheritance::Moves(keys) => {
+                    keys.into_iter()
+                        .for_each(|to| inherited.entry(to).or_default().push(copy.hash));
+                }
+                Inheritance::Delivered => {}
+                // Nobody has taken over. That holds for every alert, so all pages stay.
+                Inheritance::Stays | Inheritance::Abandoned(_) => return,
+            }
         }
-        withdraw::hand_over(cx, &successors, &draft.pending, since);
+        let now = cx.state.now.wall;
+        for (to, hashes) in inherited {
+            cx.log.apply(now, &to, Cause::Due(&sorted(hashes), now));
+        }
         let moved = core::mem::take(&mut draft.pending);
         // The fallbacks of that person need not get them either.
         let mut digests = self.fallbacks.used_keys(cx);

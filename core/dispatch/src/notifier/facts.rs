@@ -2,6 +2,7 @@
 
 pub(crate) mod audience;
 pub(crate) mod due;
+pub(crate) mod inheritance;
 pub(crate) mod lease_message;
 pub(crate) mod limit_marks;
 pub(crate) mod messages;
@@ -11,6 +12,7 @@ pub(crate) mod open;
 pub(crate) mod page;
 pub(crate) mod peer_log;
 pub(crate) mod position;
+pub(crate) mod reached;
 pub(crate) mod report;
 pub(crate) mod retention;
 pub(crate) mod urgency;

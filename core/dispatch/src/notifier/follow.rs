@@ -42,6 +42,7 @@ use super::{
     facts::{
         messages::{current_keys, known},
         missed::ReceiptChange,
+        reached,
         report::{Report, Undelivered},
         verdict::Wait,
     },
@@ -420,6 +421,7 @@ impl Notifier {
                 continue;
             }
             for (key, alerts) in by_key {
+                alerts.iter().for_each(|hash| reached::retract(cx, &key, *hash, new.as_of));
                 self.on_missed_resolved(cx, &failure, &key, &alerts);
                 if !failure.is_superseded(cx, &key) {
                     self.on_missed(cx, &failure, &key, alerts);

@@ -3,7 +3,7 @@
 
 use alloc::{
     boxed::Box,
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, BinaryHeap},
     string::String,
     sync::Arc,
     vec::Vec,
@@ -12,7 +12,9 @@ use alloc::{
 use campana_base::time::{Timestamp, earliest};
 use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
-use campana_model::{digest_key::is_digest, nflog::Key, on_call::message::Message};
+use campana_model::{
+    digest_key::is_digest, health::RefusedPage, nflog::Key, on_call::message::Message,
+};
 
 use super::{
     Notifier,
@@ -21,16 +23,21 @@ use super::{
         old_summaries::{Kind, Scope},
     },
     facts::{
+        inheritance::HeldPage,
         limit_marks::{GATHER_TIME, SUMMARY_INTERVAL},
         messages::called_numbers,
         old_pages::{self, Arrivals},
+        reached::{self, Firing},
         report::Report,
     },
 };
 use crate::{
     context::Context,
     delivery::{Plan, Role},
-    notification_log::{Abandoned, OLD_PAGES_MAX, OldPage, Origin, Stage, old_pages_key},
+    notification_log::{
+        Abandoned, Inheritance, OLD_PAGES_BYTES_MAX, OLD_PAGES_MAX, OldPage, Origin,
+        RECIPIENT_IS_GONE, Stage, old_pages_key,
+    },
     sender::{is_sent_by, may_have_recipient},
     submission::side_plan,
 };
@@ -38,9 +45,7 @@ use crate::{
 const TOO_MANY: &str = "the integration has 1,000 more severe or newer undelivered alerts";
 const TOO_OLD: &str = "resolved, and still undelivered after --data.retention";
 const MISSED_TWICE: &str = "resolved, and its last message did not arrive either";
-const NOT_ROUTED: &str = "it is now routed to no integration";
-const INTEGRATION_IS_GONE: &str = "its integration was removed";
-const RECIPIENT_IS_GONE: &str = "the recipient that lacks it is no longer notified";
+const TOO_LARGE: &str = "all undelivered resolved alerts together exceed 32 MiB";
 
 /// What a review finds for one page.
 enum Fate {
@@ -84,6 +89,7 @@ impl Notifier {
                 recipients: recipients.into(),
                 origin: Origin::Outage { old_at, was_peer_unreachable },
                 stage: Stage::Due,
+                refusal: None,
             };
             self.add_old_page(cx, page);
         }
@@ -113,10 +119,11 @@ impl Notifier {
                 recipients: recipients.clone(),
                 origin: Origin::FailedReceipt { sent_at: message.as_of },
                 stage,
+                refusal: None,
             };
             // Its group may be gone, so the labels come from its digest or route.
             let labelled = self.fallbacks.in_digest(cx, &page).or_else(|| {
-                let routes = old_pages::routes(cx, &page).into_iter();
+                let routes = Firing::of_copy(cx, &page.copy).routes.into_iter();
                 let mut all = routes.map(|route| old_pages::in_group_of(cx, route, &page));
                 all.find(|labelled| labelled.key == *key)
             });
@@ -143,6 +150,7 @@ impl Notifier {
         for sent in
             Vec::from_iter(cx.log.old_pages().of(integration).filter(is_in_message).cloned())
         {
+            reached::retract(cx, &sent.key, sent.copy.hash, message.as_of);
             let stage = match sent.origin {
                 Origin::Outage { .. } => Stage::Due,
                 Origin::FailedReceipt { .. } => Stage::Exhausted,
@@ -177,6 +185,7 @@ impl Notifier {
         let mut due = BTreeMap::<_, Vec<_>>::new();
         let mut abandoned = BTreeMap::<_, Vec<_>>::new();
         let mut kept = BTreeSet::new();
+        let mut refused = Vec::new();
         let (mut sent_count, mut unsent_count) = (0, 0);
         let mut next_at = None;
         for page in pages {
@@ -196,6 +205,12 @@ impl Notifier {
                 if *count > OLD_PAGES_MAX {
                     fate = if page.is_sent() { Fate::Ended } else { Fate::Abandoned(TOO_MANY) };
                 }
+            }
+            if let (Fate::Due | Fate::Held, Some(error)) = (&fate, &page.refusal) {
+                refused.push(RefusedPage {
+                    labels: page.copy.alert.labels.clone(),
+                    error: error.clone(),
+                });
             }
             match fate {
                 Fate::Due => {
@@ -218,16 +233,55 @@ impl Notifier {
                 }
             }
         }
-        for ((key, reason), alerts) in abandoned {
-            let abandoned = Abandoned { key, alerts: alerts.into(), reason };
-            self.reports.push_back(Report::Abandoned(Box::new(abandoned)));
-        }
+        self.report_abandoned(abandoned);
         let queue = self.old_summaries.queue(integration);
+        if queue.note_refused(!refused.is_empty()) {
+            self.reports.push_back(Report::Refused(integration.clone(), refused.into()));
+        }
         queue.retain_notes(&kept);
         if let Some(at) = next_at {
             queue.review_by(now.instant + at.since(now.wall).max(SUMMARY_INTERVAL));
         }
         due
+    }
+
+    /// Abandons the least important pages of the integrations that have the most, until all old
+    /// pages together are within their memory.
+    pub(super) fn limit_old_pages(&mut self, cx: &mut Context<'_>) {
+        if cx.log.old_pages().bytes() <= OLD_PAGES_BYTES_MAX {
+            return;
+        }
+        let all = cx.log.old_pages();
+        let mut tables = Vec::from_iter(all.integrations().map(|integration| {
+            let mut pages = Vec::from_iter(all.of(integration).cloned());
+            // A page that was sent goes last, because its incident would stay open.
+            pages.sort_by_cached_key(|page| (!page.is_sent(), page.rank()));
+            pages
+        }));
+        let bytes_of =
+            |pages: &Vec<Arc<OldPage>>| pages.iter().map(|page| page.bytes()).sum::<usize>();
+        let mut largest = BinaryHeap::from_iter(tables.iter().map(bytes_of).zip(0..));
+        let mut abandoned = BTreeMap::<_, Vec<_>>::new();
+        while cx.log.old_pages().bytes() > OLD_PAGES_BYTES_MAX {
+            let (bytes, index): (usize, usize) = largest.pop().expect("only pages take memory");
+            let page = tables[index].pop().expect("the largest table has a page");
+            cx.log.remove_old_page(&page);
+            largest.push((bytes - page.bytes(), index));
+            self.old_summaries
+                .queue(&old_pages_key(&page.key))
+                .review_by(cx.state.now.instant + SUMMARY_INTERVAL);
+            if !page.is_sent() {
+                abandoned.entry((page.key.clone(), TOO_LARGE)).or_default().push(page.as_firing());
+            }
+        }
+        self.report_abandoned(abandoned);
+    }
+
+    fn report_abandoned(&mut self, all: BTreeMap<(Key, &'static str), Vec<NotificationAlert>>) {
+        for ((key, reason), alerts) in all {
+            let abandoned = Abandoned { key, alerts: alerts.into(), reason };
+            self.reports.push_back(Report::Abandoned(Box::new(abandoned)));
+        }
     }
 
     /// Decides about one page. The first rule that applies gives the answer.
@@ -252,7 +306,12 @@ impl Notifier {
 
         // 2. A peer or a later firing has delivered it, or a fallback receiver has got it.
         let fallbacks = self.fallbacks.keys_behind(cx, key);
-        if [key].into_iter().chain(&fallbacks).any(|key| arrivals.has(cx, key, page)) {
+        let firing = &Firing::of_copy(cx, &page.copy);
+        firing.watch(cx);
+        if let Some(to) =
+            [key].into_iter().chain(&fallbacks).find(|key| arrivals.has(cx, key, page))
+        {
+            reached::note(cx, to, hash, page.copy.alert.ends_at.at);
             return Fate::Ended;
         }
 
@@ -273,12 +332,11 @@ impl Notifier {
         }
 
         // 5. A reload or a handoff has made it somebody else's.
-        let routes = old_pages::routes(cx, page);
-        let successors = if is_digest(&key.group_key) {
-            let under = |key| OldPage { key, ..page.clone() };
-            self.fallbacks.successor_keys(cx, key).map(|keys| keys.into_iter().map(under).collect())
+        let held = HeldPage { key, firing, is_over: true };
+        let heirs = if is_digest(&key.group_key) {
+            self.fallbacks.heirs(cx, key)
         } else {
-            old_pages::successors(cx, page, &routes)
+            held.heirs_by_configuration(cx).or_else(|| held.heirs_if_off_duty(cx, page.since))
         };
         // What only one mailbox or number lacks does not go to other people.
         let has_recipient = |page: &OldPage| {
@@ -286,23 +344,30 @@ impl Notifier {
             page.recipients.is_empty()
                 || page.recipients.iter().any(|to| may_have_recipient(integration, to))
         };
-        match successors.filter(|pages| pages.iter().all(|moved| moved.key != *key)) {
-            Some(pages) if pages.is_empty() => {
-                let exists = config.integration(key).is_some();
-                return Fate::Abandoned(if exists { NOT_ROUTED } else { INTEGRATION_IS_GONE });
+        match held.bequeath(cx, heirs, &[]) {
+            Inheritance::Stays if has_recipient(page) => {}
+            Inheritance::Stays => return Fate::Abandoned(RECIPIENT_IS_GONE),
+            Inheritance::Moves(keys) => {
+                let pages = keys.into_iter().map(|to| old_pages::moved(cx, page, firing, to));
+                let pages = Vec::from_iter(pages.filter(has_recipient));
+                return if pages.is_empty() {
+                    Fate::Abandoned(RECIPIENT_IS_GONE)
+                } else {
+                    Fate::Moved(pages)
+                };
             }
-            Some(mut pages) if pages.iter().any(has_recipient) => {
-                pages.retain(has_recipient);
-                return Fate::Moved(pages);
-            }
-            None if has_recipient(page) => {}
-            Some(_) | None => return Fate::Abandoned(RECIPIENT_IS_GONE),
+            Inheritance::Delivered => return Fate::Ended,
+            Inheritance::Abandoned(reason) => return Fate::Abandoned(reason),
         }
 
-        // 6. A later firing is pending and must not be called over, or nobody is to be paged now.
-        let is_held = page.stage == Stage::Exhausted
-            || cx.log.backlog(key).has_page(hash)
-            || old_pages::is_outside_hours(cx, page, &routes);
+        // 6. Nobody is to be paged on its route now. It waits only if it may be the alert's last
+        // page, or a night pager would ring at the next midnight for what chat had in the morning.
+        if old_pages::is_outside_hours(cx, page, &firing.routes) {
+            return if held.is_redundant_outside_hours(cx) { Fate::Ended } else { Fate::Held };
+        }
+
+        // 7. It is left to a fallback, or a later firing is pending and must not be called over.
+        let is_held = page.stage == Stage::Exhausted || cx.log.backlog(key).has_page(hash);
         if is_held { Fate::Held } else { Fate::Due }
     }
 

@@ -4,7 +4,11 @@
 use alloc::{string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use campana_base::{id::DeliveryId, time::Instant};
+use campana_base::{
+    id::DeliveryId,
+    time::{Instant, Timestamp},
+};
+use campana_client::Cause;
 use campana_labels::Severity;
 use campana_model::{
     digest_key::{OLD_PAGES_KEY, is_digest},
@@ -24,7 +28,7 @@ use super::{
     facts::{
         audience::{self, Audience, IntegrationData},
         limit_marks::SUMMARY_INTERVAL,
-        old_pages,
+        old_pages, reached,
         report::Report,
         urgency::{Priority, Urgency},
         verdict::Gate,
@@ -32,7 +36,7 @@ use super::{
 };
 use crate::{
     context::Context,
-    delivery::{Basis, End, Failure, Finished, Hashes, Plan, Role},
+    delivery::{Basis, End, Failure, Finished, Hashes, HealthEffect, Plan, Role},
     notification_log::{OldPage, Stage, old_pages_key},
     submission::side_plan,
 };
@@ -46,17 +50,19 @@ impl Notifier {
     pub(super) fn retry_old_pages(&mut self, cx: &Context<'_>) {
         let now = cx.state.now.instant;
         self.old_summaries.reset(self.summary_turn(cx));
+        self.old_summaries.review_all_by(now);
         for integration in cx.log.old_pages().integrations() {
             self.old_summaries.queue(integration).review_by(now);
         }
         self.schedule_background_work(self.old_summaries.next_at());
     }
 
-    /// Takes a notification or a receiver test that the integration of a key has accepted.
+    /// Takes a notification or a receiver test that the integration of a key has accepted `at` a
+    /// time.
     #[cold]
-    pub(super) fn on_integration_works(&mut self, cx: &Context<'_>, key: &Key) {
+    pub(super) fn on_integration_works(&mut self, cx: &Context<'_>, key: &Key, at: Timestamp) {
         let now = cx.state.now.instant;
-        self.old_summaries.on_success(now, &old_pages_key(key), self.summary_turn(cx));
+        self.old_summaries.on_success(now, &old_pages_key(key), at, self.summary_turn(cx));
         // A fallback has got pages of other receivers.
         if is_digest(&key.group_key) || *key.group_key == *OLD_PAGES_KEY {
             self.old_summaries.review_all_by(now);
@@ -83,7 +89,7 @@ impl Notifier {
             let until = self.summary_turn(cx) + SUMMARY_INTERVAL;
             self.old_summaries.on_peer_summary(now.instant, key, until);
         }
-        self.on_integration_works(cx, key);
+        self.on_integration_works(cx, key, at);
     }
 
     /// Reviews the old pages of the integrations that are due, and opens their summaries.
@@ -91,6 +97,7 @@ impl Notifier {
         for integration in self.old_summaries.take_due(cx.state.now.instant) {
             self.open_old_summaries(cx, &integration);
         }
+        self.limit_old_pages(cx);
         self.schedule_background_work(self.old_summaries.next_at());
     }
 
@@ -105,7 +112,8 @@ impl Notifier {
         for (scope, pages) in &due {
             let first_at =
                 if matches!(scope.kind, Kind::Pages { .. }) { turn } else { now.instant };
-            if self.old_summaries.queue(integration).take_turn(now.instant, scope, first_at) {
+            if self.old_summaries.queue(integration).take_turn(now.instant, scope, pages, first_at)
+            {
                 let (plan, _) = self.old_summary_plan(cx, integration, scope, pages);
                 let id = self.deliveries.open(now.instant, plan);
                 self.old_summaries.on_opened(id, scope.clone());
@@ -136,7 +144,9 @@ impl Notifier {
         let content = content.expect("a scope is due only with pages");
         let settings = cx.state.config.integration(integration);
         let settings = settings.expect("a page without an integration is not due").clone();
-        let since = pages.iter().map(|page| page.since).fold(now.wall, Ord::min);
+        // A page that only the service's refusal keeps waiting shows no delay of the integration.
+        let waiting = pages.iter().filter(|page| page.refusal.is_none());
+        let since = waiting.map(|page| page.since).fold(now.wall, Ord::min);
         let plan = Plan {
             log_key: integration.clone(),
             since: now.instant.before(now.wall.since(since)),
@@ -258,17 +268,53 @@ impl Notifier {
 
     /// Passes the result of a summary to its pages.
     #[cold]
-    pub(super) fn finish_old_summary(&mut self, cx: &mut Context<'_>, finished: &Finished) {
+    pub(super) fn finish_old_summary(&mut self, cx: &mut Context<'_>, finished: &mut Finished) {
         let now = cx.state.now.instant;
-        let integration = &finished.plan.log_key;
+        let integration = &finished.plan.log_key.clone();
         self.end_throttling(cx, finished, false);
-        let batch = self.old_summaries.on_finished(now, integration, finished.id, &finished.end);
+        let pages = self.old_summaries.batch(finished.id).pages.clone();
+        finished.health_effect = self.note_refusal(cx, finished, &pages);
+        let batch = self.old_summaries.on_finished(now, finished);
         if matches!(finished.end, End::Delivered(_)) {
             self.on_old_summary_delivered(cx, finished, &batch);
         }
         // At a shutdown, no timer would send the resolution.
         self.open_old_summaries(cx, integration);
         self.schedule_background_work(self.old_summaries.next_at());
+    }
+
+    /// Marks the pages of a summary that the service has refused for good, if it has accepted
+    /// another message since they became old. Returns what the result says about the integration.
+    ///
+    /// One alert with a label that names no channel would otherwise keep a working integration
+    /// failing, and its longest wait growing, for the whole retention.
+    fn note_refusal(
+        &mut self,
+        cx: &mut Context<'_>,
+        finished: &Finished,
+        pages: &[Arc<OldPage>],
+    ) -> HealthEffect {
+        let End::Failed { error, cause, is_final } = &finished.end else {
+            return HealthEffect::Counts;
+        };
+        let is_refusal = *is_final && !matches!(cause, Cause::ConfigError | Cause::FileReadError);
+        let accepted_at = self.old_summaries.queue(&finished.plan.log_key).accepted_at();
+        let is_singled_out =
+            |page: &OldPage| is_refusal && accepted_at > Some(page.became_old_at());
+        let error = Arc::<str>::from(&**error);
+        for page in pages.iter().filter(|page| is_singled_out(page)) {
+            cx.log.set_refusal(page, Some(error.clone()));
+        }
+        let mut new = pages.iter().filter(|page| page.refusal.is_none()).peekable();
+        if pages.is_empty() {
+            HealthEffect::Counts
+        } else if new.peek().is_none() {
+            HealthEffect::None
+        } else if new.all(|page| is_singled_out(page)) {
+            HealthEffect::Excuses
+        } else {
+            HealthEffect::Counts
+        }
     }
 
     fn on_old_summary_delivered(
@@ -297,7 +343,10 @@ impl Notifier {
                 cx.log.add_old_page(OldPage { recipients: unreached.clone(), ..(**page).clone() });
             }
             if unreached.is_empty() || !page.is_sent() {
-                cx.log.add_old_page(OldPage { stage, ..(**page).clone() });
+                cx.log.add_old_page(OldPage { stage, refusal: None, ..(**page).clone() });
+            }
+            if unreached.is_empty() && !page.is_sent() {
+                reached::note(cx, &page.key, page.copy.hash, plan.as_of);
             }
         }
         let queue = self.old_summaries.queue(&plan.log_key);

@@ -1,16 +1,27 @@
-//! What a reload does to the notifier's state. The pages that recipients lack are not part of that:
-//! `notification_log/positions.rs` and `relocate.rs` move them. A call that still rings is not
-//! moved at all: `sender.rs` finds its integration when the receipt is polled.
+//! What a reload does to the notifier's state, and to pending pages. Old pages follow at their next
+//! review. A call that still rings is not moved at all: `sender.rs` finds its integration when the
+//! receipt is polled.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
 use campana_base::{id::DeliveryId, time::Instant};
 use campana_config::Config;
 use campana_integrations::Integration;
-use campana_model::{digest_key::is_digest, group::KeepResolved, nflog::Key};
+use campana_model::{
+    digest_key::is_digest,
+    group::KeepResolved,
+    nflog::{Key, hashes::has},
+};
 
-use super::{Notifier, facts::missed::has_missed_page};
-use crate::{context::Context, delivery::Role, notification_log::Cause};
+use super::{
+    Notifier,
+    facts::{inheritance::HeldPage, missed::has_missed_page, reached::Firing},
+};
+use crate::{
+    context::Context,
+    delivery::Role,
+    notification_log::{Cause, Inheritance, MovedPending},
+};
 
 impl Notifier {
     /// Applies a new configuration to the digests, polls and handoffs.
@@ -40,6 +51,51 @@ impl Notifier {
                 _ => {}
             }
         }
+    }
+
+    /// Moves what recipients lack to the keys that the alerts have now.
+    pub fn move_pending(&self, cx: &mut Context<'_>) -> MovedPending {
+        end_redundant_pages(cx);
+        let config = cx.state.config;
+        // Any edit can affect a group's key: the removal of a step changes no group or integration.
+        let is_affected = |key: &Key| {
+            !is_digest(&key.group_key)
+                || !self.fallbacks.is_digest(key)
+                || config.integration(key).is_none()
+        };
+        let sources = cx.log.sources(config, is_affected);
+        if sources.is_empty() {
+            return MovedPending::default();
+        }
+        let affected = cx.state.alerts.iter();
+        let affected =
+            affected.filter_map(|(id, entry)| Some((id, sources.get(&entry.nflog_hash)?)));
+        let mut pages = Vec::new();
+        for (id, keys) in Vec::from_iter(affected) {
+            let entry = cx.state.alert(id);
+            let is_resolved = entry.alert.is_resolved(cx.state.now.wall);
+            let firing = &Firing::of_alert(cx, entry);
+            let mut planned = Vec::new();
+            for key in keys {
+                // A recipient that lacks only the resolution must get that under the new key.
+                let is_over = is_resolved && cx.log.backlog(key).has_page(firing.hash);
+                let page = HeldPage { key, firing, is_over };
+                let heirs = if is_digest(&key.group_key) {
+                    Some(Vec::new())
+                } else {
+                    page.heirs_by_configuration(cx)
+                };
+                let inheritance = page.bequeath(cx, heirs, &planned);
+                // The page of a single recipient replaces no page that all of them lack.
+                if let Inheritance::Moves(keys) = &inheritance
+                    && has(cx.log.pending_alerts(key), firing.hash)
+                {
+                    planned.extend_from_slice(keys);
+                }
+                pages.push((id, key, inheritance));
+            }
+        }
+        cx.log.relocate(&cx.state, &sources, pages)
     }
 
     /// Moves a delivery and its pending pages to the key that its group has now.
@@ -135,5 +191,36 @@ impl Notifier {
             keys.extend(missed.cloned());
         }
         keys
+    }
+}
+
+/// Ends the pages of resolved alerts whose key has a new destination that has got their firing, as
+/// when a removed integration leaves its position to the next one.
+fn end_redundant_pages(cx: &mut Context<'_>) {
+    let now = cx.state.now.wall;
+    let (pending, old) = cx.log.take_redirected_pages();
+    for page in old {
+        let firing = &Firing::of_copy(cx, &page.copy);
+        if (HeldPage { key: &page.key, firing, is_over: true }).is_redundant_after_edit(cx) {
+            cx.log.remove_old_page(&page);
+        } else {
+            cx.log.set_refusal(&page, None);
+        }
+    }
+    if pending.is_empty() {
+        return;
+    }
+    let resolved = cx.state.alerts.iter().filter(|(_, entry)| entry.alert.is_resolved(now));
+    let resolved = BTreeMap::from_iter(resolved.map(|(id, entry)| (entry.nflog_hash, id)));
+    let mut ended = BTreeMap::<Key, Vec<u64>>::new();
+    for (key, hash) in pending {
+        let Some(id) = resolved.get(&hash) else { continue };
+        let firing = &Firing::of_alert(cx, cx.state.alert(*id));
+        if (HeldPage { key: &key, firing, is_over: true }).is_redundant_after_edit(cx) {
+            ended.entry(key).or_default().push(hash);
+        }
+    }
+    for (key, hashes) in ended {
+        cx.log.apply(now, &key, Cause::Withdrawn(&hashes));
     }
 }

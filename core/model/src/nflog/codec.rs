@@ -24,6 +24,8 @@ pub const LINEAGE: &str = "campana/after";
 pub(crate) const KEPT: &str = "campana/kept";
 /// Pairs of a hash and a time: [`Notes::carried`].
 const CARRIED: &str = "campana/carried";
+/// Pairs of a hash and a time: [`Notes::inherited`].
+const INHERITED: &str = "campana/inherited";
 /// Pairs of a hash and a time: [`Notes::resolutions`].
 const RESOLUTIONS: &str = "campana/resolutions";
 /// The hashes among them that may never have been delivered as firing.
@@ -84,7 +86,12 @@ impl Serialize for Notified {
 
 /// Returns the key of the stored record that describes the configuration.
 pub fn configuration_key() -> Key {
-    Key { group_key: CONFIGURATION.into(), receiver: "-".into(), integration: "-".into(), index: 0 }
+    local_key(CONFIGURATION)
+}
+
+/// Returns the key of a stored record that belongs to no integration, and is never gossiped.
+pub fn local_key(name: &str) -> Key {
+    Key { group_key: name.into(), receiver: "-".into(), integration: "-".into(), index: 0 }
 }
 
 /// Returns whether a key is the [`configuration_key`].
@@ -159,6 +166,7 @@ fn take_notes(entry: &mut Entry) -> Notes {
         unconfirmed: sorted(take_numbers(data, UNCONFIRMED)),
         kept: take_pairs(data, KEPT),
         carried: take_pairs(data, CARRIED),
+        inherited: take_pairs(data, INHERITED),
         lineage: take_numbers(data, LINEAGE).into_iter().map(time).collect(),
         resolutions: take_pairs(data, RESOLUTIONS).into_iter().map(resolution).collect(),
         deferred: deferred.collect(),
@@ -169,9 +177,10 @@ fn take_notes(entry: &mut Entry) -> Notes {
 }
 
 fn put_notes(data: &mut Data, notes: &Notes) {
-    let Notes { unconfirmed, kept, carried, lineage, resolutions, deferred, reach } = notes;
+    let Notes { unconfirmed, kept, carried, inherited, lineage, resolutions, deferred, reach } =
+        notes;
     put_numbers(data, UNCONFIRMED, unconfirmed.iter().copied());
-    for (name, pairs) in [(KEPT, kept), (CARRIED, carried)] {
+    for (name, pairs) in [(KEPT, kept), (CARRIED, carried), (INHERITED, inherited)] {
         put_numbers(data, name, pairs.iter().flat_map(|(hash, at)| [*hash, number(*at)]));
     }
     put_numbers(data, LINEAGE, lineage.iter().copied().map(number));
@@ -272,6 +281,7 @@ mod tests {
             ("campana/deferred", "a@x\nb@x"),
             ("campana/deferred-alerts", &format!("{one},\n,{two}")),
             ("campana/destinations", &format!("{nine}{one}{two}")),
+            ("campana/inherited", &format!("{three}{two}")),
             ("campana/kept", &format!("{one}{three}")),
             ("campana/resolutions", &format!("{two}{nine}")),
             ("campana/resolutions-unsure", &two),
@@ -282,6 +292,7 @@ mod tests {
             unconfirmed: vec![3],
             kept: vec![(1, time(3))],
             carried: vec![(1, time(2))],
+            inherited: vec![(3, time(2))],
             lineage: vec![time(9)],
             resolutions: vec![Resolution { hash: 2, at: time(9), was_delivered: false }],
             deferred: vec![

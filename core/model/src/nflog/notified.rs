@@ -63,6 +63,9 @@ pub struct Notes {
     /// The firing alerts among them that the notification did not have, and when they were sent.
     /// Also the delivered alerts that are unconfirmed only because they have fired again.
     pub carried: Vec<(u64, Timestamp)>,
+    /// The unconfirmed alerts that the destination has got under a former group key or receiver
+    /// name, with the time at which they were last known to fire then.
+    pub inherited: Vec<(u64, Timestamp)>,
     /// The entry's own timestamp, then those of the earlier entries that its writer knew.
     /// Alertmanager copies it into new entries, so the first shows whether it belongs to this one.
     pub lineage: Vec<Timestamp>,
@@ -139,6 +142,7 @@ static NO_NOTES: Notes = Notes {
     unconfirmed: Vec::new(),
     kept: Vec::new(),
     carried: Vec::new(),
+    inherited: Vec::new(),
     lineage: Vec::new(),
     resolutions: Vec::new(),
     deferred: Vec::new(),
@@ -258,6 +262,14 @@ impl Notified {
     /// Returns when an alert was last known to fire, if it ever was.
     pub fn last_fired(&self, hash: u64) -> Option<Timestamp> {
         self.kept(hash).or(self.fires(hash).then_some(self.timestamp))
+    }
+
+    /// Returns the time of an alert in [`Notes::inherited`].
+    pub fn inherited_at(&self, hash: u64) -> Option<Timestamp> {
+        let inherited = &self.notes().inherited;
+        let (_, at) = inherited[inherited.binary_search_by_key(&hash, |(own, _)| *own).ok()?];
+        // A writer that does not know the list passes it on unchanged.
+        self.is_unconfirmed(hash).then_some(at)
     }
 
     /// Returns the recorded resolution of the alert with a hash.

@@ -46,6 +46,15 @@ fn write(json: &mut Json, slot: &IntegrationKey, health: &Health, now: Timestamp
     }
     json.number("waiting", health.waiting);
     time(json, "waitingSince", health.oldest);
+    if !health.refused.is_empty() {
+        json.key("refusedPages");
+        json.list(health.refused.iter(), |json, page| {
+            json.object(|json| {
+                json.text("alert", &alloc::format!("{}", page.labels));
+                json.text("error", &page.error);
+            });
+        });
+    }
     time(json, "pausedUntil", health.paused(now));
     time(json, "deliveredAt", health.delivered_at);
     json.number("deliveredInLastDay", health.delivered_of_late(now));

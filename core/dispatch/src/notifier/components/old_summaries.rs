@@ -17,11 +17,10 @@ use campana_base::{
     id::DeliveryId,
     time::{Instant, Timestamp, earliest},
 };
-use campana_client::Cause;
 use campana_model::nflog::Key;
 
 use crate::{
-    delivery::{End, FailureScope},
+    delivery::{End, FailureScope, Finished, HealthEffect},
     notification_log::OldPage,
     notifier::facts::{
         audience::IntegrationData,
@@ -32,9 +31,9 @@ use crate::{
 /// The longest wait between two attempts. The first one is [`SUMMARY_INTERVAL`].
 const WAIT_MAX: Duration = Duration::from_secs(3600);
 
-/// The lower-case texts by which an error says that a message was refused for its size.
-const SIZE_ERRORS: [&str; 7] =
-    ["status code 413", "too large", "too_large", "too long", "too_long", "too big", "size"];
+/// After so many temporary errors, with an accepted message between each two, the summary is their
+/// cause. Fewer also occur while a service recovers.
+const SINGLED_OUT_FAILURES: u8 = 3;
 
 /// The state of all integrations with old pages, by the key that their pages share.
 #[derive(Debug, Default)]
@@ -79,6 +78,10 @@ pub(crate) struct Queue {
     schedules: BTreeMap<Scope, Schedule>,
     /// By the ID of the page.
     notes: BTreeMap<u64, PageNotes>,
+    /// When the integration has last accepted a message from any member, since it has old pages.
+    accepted_at: Option<Timestamp>,
+    /// Whether its health lists refused pages.
+    has_refused: bool,
 }
 
 /// What is known about one page besides its record.
@@ -104,6 +107,12 @@ struct Schedule {
     has_worked: bool,
     /// The maximum pages of the next attempt.
     pages_max: usize,
+    /// Whether the service has said that a summary was too large, so that its parts stay small.
+    was_too_large: bool,
+    /// The temporary errors between which the integration has accepted other messages.
+    lone_failures: u8,
+    /// Whether the last attempt had only pages that the service rejects while it accepts others.
+    waits_for_rejected: bool,
     is_open: bool,
     /// The group key under which the receiver's health counts it as pending.
     reported: Option<Arc<str>>,
@@ -151,8 +160,15 @@ impl OldSummaries {
 
     /// Ends the waits of an integration that has accepted a message. `turn` is when this member may
     /// send.
-    pub(crate) fn on_success(&mut self, now: Instant, integration: &Key, turn: Instant) {
+    pub(crate) fn on_success(
+        &mut self,
+        now: Instant,
+        integration: &Key,
+        accepted_at: Timestamp,
+        turn: Instant,
+    ) {
         let Some(queue) = self.queues.get_mut(integration) else { return };
+        queue.accepted_at = queue.accepted_at.max(Some(accepted_at));
         for schedule in queue.schedules.values_mut() {
             schedule.has_worked = true;
             let at = turn.max(schedule.not_before);
@@ -197,27 +213,25 @@ impl OldSummaries {
     }
 
     /// Takes the result of a delivery, schedules the next attempt, and returns the batch.
-    pub(crate) fn on_finished(
-        &mut self,
-        now: Instant,
-        integration: &Key,
-        id: DeliveryId,
-        end: &End,
-    ) -> Batch {
-        let batch = self.open.remove(&id).expect("a summary is open until its delivery has ended");
-        let Queue { schedules, notes, .. } = self.queue(integration);
+    pub(crate) fn on_finished(&mut self, now: Instant, finished: &Finished) -> Batch {
+        let batch = self.open.remove(&finished.id);
+        let batch = batch.expect("a summary is open until its delivery has ended");
+        let Queue { schedules, notes, .. } = self.queue(&finished.plan.log_key);
         let schedule = schedules.get_mut(&batch.scope).expect("an open schedule is kept");
         schedule.is_open = false;
-        match end {
+        match finished.end {
             End::Skipped(_) => {}
             End::Delivered(_) => schedule.on_delivered(now, batch.pages.len()),
-            End::Failed { error, cause, is_final } => {
-                let is_response = (*is_final && *cause != Cause::AuthError)
-                    || (*cause == Cause::ServerError
-                        && batch.failure == Some(FailureScope::Notification));
-                // A smaller message may pass if the error names the size, or if the service takes
-                // other messages. To halve after every error would split it during an outage too.
-                let is_refused = is_response && (names_size(error) || schedule.has_worked);
+            End::Failed { is_final, .. } => {
+                // Only a verdict on the message splits it. To halve it after every error would turn
+                // the first seconds after an outage into dozens of pages.
+                schedule.was_too_large |= finished.is_too_large;
+                let is_refused = finished.is_too_large
+                    || if is_final {
+                        schedule.has_worked
+                    } else {
+                        schedule.is_singled_out(batch.failure)
+                    };
                 match &batch.pages[..] {
                     [_, _, ..] if is_refused => {
                         schedule.pages_max = batch.pages.len().div_ceil(2);
@@ -232,6 +246,8 @@ impl OldSummaries {
                     }
                     _ => schedule.back_off(now),
                 }
+                schedule.waits_for_rejected = finished.health_effect != HealthEffect::Counts
+                    || batch.pages.iter().all(|page| is_rejected(notes, page));
             }
         }
         batch
@@ -263,17 +279,39 @@ impl Queue {
         self.notes.entry(page.id()).or_default()
     }
 
+    pub(crate) const fn accepted_at(&self) -> Option<Timestamp> {
+        self.accepted_at
+    }
+
+    /// Notes whether the integration `has_refused` pages. Returns whether its health must be told.
+    pub(crate) const fn note_refused(&mut self, has_refused: bool) -> bool {
+        core::mem::replace(&mut self.has_refused, has_refused) || has_refused
+    }
+
     /// Keeps only the notes of the pages with these IDs.
     pub(crate) fn retain_notes(&mut self, ids: &BTreeSet<u64>) {
         self.notes.retain(|id, _| ids.contains(id));
     }
 
-    /// Returns whether a scope that has pages is to be opened now. A new one is due at `first_at`.
-    pub(crate) fn take_turn(&mut self, now: Instant, scope: &Scope, first_at: Instant) -> bool {
+    /// Returns whether a scope with its `pages` is to be opened now. A new one is due at
+    /// `first_at`.
+    pub(crate) fn take_turn(
+        &mut self,
+        now: Instant,
+        scope: &Scope,
+        pages: &[Arc<OldPage>],
+        first_at: Instant,
+    ) -> bool {
         let schedule =
             self.schedules.entry(scope.clone()).or_insert_with(|| Schedule::new(first_at));
         if schedule.is_open {
             return false;
+        }
+        // Otherwise one rejected page would delay all others by up to an hour, and hide their wait.
+        if schedule.waits_for_rejected && !pages.iter().all(|page| is_rejected(&self.notes, page)) {
+            schedule.waits_for_rejected = false;
+            schedule.wait = Duration::ZERO;
+            schedule.due_at = schedule.due_at.min(first_at);
         }
         schedule.is_open = schedule.due_at <= now;
         let Schedule { is_open, due_at, .. } = *schedule;
@@ -307,7 +345,9 @@ impl Queue {
 
     /// Reduces the `pages` of a scope to those of its next attempt, the most important first.
     pub(crate) fn select(&self, scope: &Scope, pages: &mut Vec<Arc<OldPage>>) {
-        let refusals = |page: &OldPage| self.notes.get(&page.id()).map_or(0, |own| own.refusals);
+        let refusals = |page: &OldPage| {
+            (page.refusal.is_some(), self.notes.get(&page.id()).map_or(0, |own| own.refusals))
+        };
         let fewest = pages.iter().map(|page| refusals(page)).min();
         pages.retain(|page| Some(refusals(page)) == fewest);
         pages.sort_by_cached_key(|page| page.rank());
@@ -355,6 +395,9 @@ impl Schedule {
             not_before: Instant::default(),
             has_worked: false,
             pages_max: usize::MAX,
+            was_too_large: false,
+            lone_failures: 0,
+            waits_for_rejected: false,
             is_open: false,
             reported: None,
             data: IntegrationData::new(),
@@ -365,8 +408,24 @@ impl Schedule {
         // The parts of a halved summary follow each other.
         let has_more = pages >= self.pages_max;
         let due_at = now + if has_more { GATHER_TIME } else { SUMMARY_INTERVAL };
-        let pages_max = if has_more { self.pages_max } else { usize::MAX };
-        *self = Self { not_before: due_at, has_worked: has_more, pages_max, ..Self::new(due_at) };
+        let mut next = Self { not_before: due_at, ..Self::new(due_at) };
+        if has_more {
+            next.has_worked = true;
+            next.lone_failures = self.lone_failures;
+            // Unless the size was the cause, the rest goes as one. The errors may have ended.
+            if self.was_too_large {
+                (next.was_too_large, next.pages_max) = (true, self.pages_max);
+            }
+        }
+        *self = next;
+    }
+
+    /// Counts a temporary error with this scope. Returns whether the summary itself causes it.
+    fn is_singled_out(&mut self, scope: Option<FailureScope>) -> bool {
+        let is_about_all = matches!(scope, Some(FailureScope::Endpoint | FailureScope::RateLimit));
+        let counts = !is_about_all && (self.has_worked || self.lone_failures == 0);
+        self.lone_failures = self.lone_failures.saturating_add(u8::from(counts));
+        counts && self.lone_failures >= SINGLED_OUT_FAILURES
     }
 
     fn back_off(&mut self, now: Instant) {
@@ -376,7 +435,7 @@ impl Schedule {
     }
 }
 
-fn names_size(error: &str) -> bool {
-    let error = error.to_lowercase();
-    SIZE_ERRORS.iter().any(|text| error.contains(text))
+/// Returns whether the service has rejected a page, although it accepts other messages.
+fn is_rejected(notes: &BTreeMap<u64, PageNotes>, page: &OldPage) -> bool {
+    page.refusal.is_some() || notes.get(&page.id()).is_some_and(|own| own.refusals > 0)
 }

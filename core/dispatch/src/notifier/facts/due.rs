@@ -88,32 +88,19 @@ pub(crate) fn leads_to(cx: &Context<'_>, from: &Arc<str>, to: &str) -> bool {
     **from == *to || selected.into_iter().chain(fallback).any(|next| leads_to(cx, next, to))
 }
 
-/// Returns the keys of the people who have taken over from the person of `key`, whose page has been
-/// pending `since` a time in a group of the receiver `source`, whose alerts have `responders`.
-pub(crate) fn successor_keys(
+/// Returns the `on_call` receivers that select a person's `channel` `at` a time, among those of a
+/// group of the receiver `source` whose alerts have `responders`.
+pub(crate) fn selecting(
     cx: &Context<'_>,
     source: &str,
     responders: &[Arc<str>],
-    key: &Key,
-    since: Timestamp,
-) -> Vec<Key> {
-    let config = cx.state.config;
+    channel: &str,
+    at: Timestamp,
+) -> Vec<Arc<str>> {
     let schedule = cx.schedule().with(responders);
-    let roster = schedule.roster();
-    let all = schedule.on_call_receivers(source);
-    let had_selected =
-        |on_call: &&Arc<str>| roster.selected(on_call, since).any(|person| *person == key.receiver);
-    let mut levels = Vec::from_iter(all.clone().filter(had_selected));
-    if levels.is_empty() {
-        // A reload has changed who was on call then.
-        let schedules = &config.extensions().schedules;
-        let can_select =
-            |on_call: &&Arc<str>| schedules.reach([&***on_call]).contains(&key.receiver);
-        levels.extend(all.clone().find(can_select));
-    }
-    let people = levels.into_iter().flat_map(|on_call| roster.selected(on_call, cx.state.now.wall));
-    let receivers = people.filter_map(|channel| config.receiver(channel));
-    receivers.flat_map(|receiver| receiver.log_keys(key.group_key.clone())).collect()
+    let selects =
+        |on_call: &&Arc<str>| schedule.roster().selected(on_call, at).any(|own| **own == *channel);
+    schedule.on_call_receivers(source).filter(selects).cloned().collect()
 }
 
 pub(crate) fn routes<'a>(

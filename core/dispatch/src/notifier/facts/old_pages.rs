@@ -1,5 +1,4 @@
-//! Questions about old pages: whether a recipient has got one, whether it is muted, and whose it is
-//! after a reload or a handoff.
+//! Questions about old pages: whether a recipient has got one, and whether it is muted.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::cmp::Reverse;
@@ -13,7 +12,7 @@ use campana_model::{
     route::Route,
 };
 
-use super::due;
+use super::{due, reached::Firing};
 use crate::{
     context::Context,
     notification_log::{Change, OLD_PAGES_MAX, OldPage, Origin, old_pages_key, page_id},
@@ -127,14 +126,6 @@ pub(crate) fn is_muted(cx: &mut Context<'_>, labels: &Labels) -> bool {
         || inhibitor.query(is_live, &mut state.scratch.inhibit).inhibited_by(labels).is_some()
 }
 
-/// Returns the routes that the alert of a page has now.
-pub(crate) fn routes<'a>(cx: &Context<'a>, page: &OldPage) -> Vec<&'a Route> {
-    let tree = &cx.state.config.tree;
-    let mut ids = Vec::new();
-    tree.matches(&page.copy.alert.labels, &mut ids);
-    ids.into_iter().map(|id| tree.route(id)).collect()
-}
-
 /// Returns whether time intervals mute all those `routes` of a page that lead to its receiver.
 pub(crate) fn is_outside_hours(cx: &Context<'_>, page: &OldPage, routes: &[&Route]) -> bool {
     let config = cx.state.config;
@@ -147,55 +138,14 @@ pub(crate) fn is_outside_hours(cx: &Context<'_>, page: &OldPage, routes: &[&Rout
     own.peek().is_some() && own.all(|route| !config.muted_by(route, cx.state.now.wall).is_empty())
 }
 
-/// Returns the pages that replace one of a group, if a reload or a handoff has made it somebody
-/// else's. The list is empty if the alert is routed to nobody.
-pub(crate) fn successors(
-    cx: &Context<'_>,
-    page: &OldPage,
-    routes: &[&Route],
-) -> Option<Vec<OldPage>> {
-    let config = cx.state.config;
-    let key = &page.key;
-    let under = |key| OldPage { key, ..page.clone() };
-    let responders = cx.records.responders().receivers([page.copy.hash]);
-    let is_responder = cx.is_responder([page.copy.hash], &key.receiver);
-    let own = routes.iter().filter(|route| is_responder || config.can_notify(route, &key.receiver));
-    let receiver = config.receiver(&key.receiver).filter(|own| !own.integrations.is_empty());
-    let Some(receiver) = receiver.filter(|_| own.clone().next().is_some()) else {
-        return Some(rerouted(cx, page, routes));
+/// Returns the page that inherits another under a key, with the labels of that key's group.
+pub(crate) fn moved(cx: &Context<'_>, page: &OldPage, firing: &Firing<'_>, to: Key) -> OldPage {
+    let is_regrouped = |route: &&&Route| {
+        to.group_key != page.key.group_key && firing.group_key(route) == to.group_key
     };
-    if config.integration(key).is_none() {
-        // An integration that has notified the group since then has had a page of its own.
-        let start = firing::earliest_start(&page.copy.alert);
-        let lacks = |other: &Key| cx.log.get(other).is_none_or(|entry| entry.timestamp < start);
-        return Some(receiver.log_keys(key.group_key.clone()).filter(lacks).map(under).collect());
-    }
-    if own.clone().any(|route| cx.notifies(route, &responders, &key.receiver)) {
-        return None;
-    }
-    let keys = own
-        .flat_map(|route| due::successor_keys(cx, &route.receiver, &responders, key, page.since));
-    Some(Vec::from_iter(keys.map(under))).filter(|pages| !pages.is_empty())
-}
-
-/// Returns the page for each receiver and person whom the route of its group notifies first. The
-/// alert's other routes take over only if that leaves nobody to notify.
-fn rerouted(cx: &Context<'_>, page: &OldPage, routes: &[&Route]) -> Vec<OldPage> {
-    let now = cx.state.now.wall;
-    let config = cx.state.config;
-    let mut pages = Vec::new();
-    for route in routes {
-        let moved = in_group_of(cx, route, page);
-        let names = cx.schedule().roster().selected(&route.receiver, now).chain([&route.receiver]);
-        let receivers = names.filter_map(|name| config.receiver(name));
-        let keys = receivers.flat_map(|receiver| receiver.log_keys(moved.key.group_key.clone()));
-        pages.extend(keys.map(|key| OldPage { key, ..moved.clone() }));
-    }
-    let is_of_group = |moved: &OldPage| moved.key.group_key == page.key.group_key;
-    if pages.iter().any(is_of_group) {
-        pages.retain(is_of_group);
-    }
-    pages
+    let route = firing.routes.iter().find(is_regrouped);
+    let page = page.under(to);
+    route.map_or_else(|| page.clone(), |route| in_group_of(cx, route, &page))
 }
 
 /// Returns a page with the group key and the labels that a route gives its alert.

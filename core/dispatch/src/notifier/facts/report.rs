@@ -9,7 +9,7 @@ use campana_base::{
 };
 use campana_integrations::NotificationAlert;
 use campana_model::{
-    health::Checked,
+    health::{Checked, RefusedPage},
     nflog::{self, Key},
 };
 use campana_snapshot::request::IntegrationTestResult;
@@ -34,6 +34,8 @@ pub enum Report {
     Delayed(DeliveryId, Wait),
     /// Nothing is pending under a key any more, although nothing was delivered.
     Settled(Key),
+    /// The old pages that the integration of a key refuses, although it accepts other messages.
+    Refused(Key, Arc<[RefusedPage]>),
     /// An attempt that will be retried has failed with a different error than the previous one.
     NewError(Box<Attempted>, campana_client::Cause),
     /// Pending alerts were abandoned, and will never be delivered as firing.

@@ -82,7 +82,7 @@ pub(crate) struct Draft {
     pub(crate) no_repeat: Option<SkipReason>,
     /// Whether it has an overdue step that is more than the first notification of a person.
     pub(crate) is_escalation: bool,
-    /// At an incident system, the alerts that have an overdue step, ascending.
+    /// At an incident system, the alerts that have a step which it has not got, ascending.
     pub(crate) steps: Vec<u64>,
     /// Whether the receiver gets the group's alerts only as steps.
     pub(crate) is_step_receiver: bool,
@@ -137,7 +137,7 @@ impl Rules<'_> {
             change(plan, &plan.hashes.resolved.clone(), &[]);
         }
         if !tally.pending.is_empty() && plan.integration.kind.pages_once_per_key() {
-            draft.steps = self.duties.alerts(|duty| duty == Duty::Step).collect();
+            draft.steps = self.duties.new_steps().collect();
         }
         draft.has_new_destination = !self.elsewhere.is_empty()
             && tally.pending.iter().any(|hash| has(&plan.hashes.firing, *hash))
@@ -341,6 +341,7 @@ impl Rules<'_> {
         let was_pending = has(self.pending, copy.hash);
         let was_delivered = || {
             record == Record::Delivered
+                || self.is_inherited(copy)
                 || peers
                     .is_some_and(|peers| peers.has_resolved_pending(copy, self.cx.log.pending(key)))
         };
@@ -368,6 +369,15 @@ impl Rules<'_> {
         let is_own = restored.is_none() && !self.duties.is_step_receiver && self.group.is_some();
         let duty = if is_own { Duty::Open } else { Duty::Waiting };
         Page { evidence, record, duty, is_warming: is_missed && state.awaits_source(&copy.alert) }
+    }
+
+    /// Returns whether the destination has got an alert's current firing under a former group key
+    /// or receiver name. Its page then only renews that, and is pointless once the alert is over.
+    fn is_inherited(&self, copy: &NotificationAlert) -> bool {
+        let start = firing::earliest_start(&copy.alert);
+        self.entry.is_some_and(|entry| entry.inherited_at(copy.hash) >= Some(start))
+            && !has(self.contested, copy.hash)
+            && !has(self.elsewhere, copy.hash)
     }
 
     /// Returns whether the integration has got an alert's current firing, and all of its steps.

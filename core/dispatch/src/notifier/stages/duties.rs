@@ -1,7 +1,7 @@
 //! Finds the [`Duty`] of a receiver for each alert: how acknowledgements, escalation steps and
 //! shifts affect its notification.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use campana_base::id::GroupId;
 use campana_integrations::NotificationAlert;
@@ -25,6 +25,8 @@ pub(crate) struct Duties {
     pub(crate) is_step_receiver: bool,
     /// The duties other than [`Duty::Open`] for the firing alerts, by ascending hash.
     by_alert: Vec<(u64, Duty)>,
+    /// The alerts whose overdue step the destination has got under a former key.
+    inherited_steps: BTreeSet<u64>,
     /// Whether an overdue step is more than the first notification of a person.
     pub(crate) is_escalation: bool,
     /// Whether a step is overdue, but waits for the peers' state or for a post of its alert.
@@ -76,6 +78,10 @@ impl Duties {
                 .as_ref()
                 .filter(|(due_at, _)| !is_delivered(steps.entry, copy.hash, *due_at))
                 .map(|(_, step)| step);
+            let inherited_at = steps.entry.and_then(|entry| entry.inherited_at(copy.hash));
+            if due.as_ref().is_some_and(|(due_at, _)| inherited_at >= Some(*due_at)) {
+                duties.inherited_steps.insert(copy.hash);
+            }
             let is_postponed = overdue.is_some_and(|step| steps.must_postpone(copy, step));
             let duty = if duties.is_off_duty {
                 Duty::Elsewhere
@@ -132,6 +138,12 @@ impl Duties {
     /// Returns the alerts whose duty is not [`Duty::Open`] and `matches`, ascending.
     pub(crate) fn alerts(&self, matches: impl Fn(Duty) -> bool) -> impl Iterator<Item = u64> {
         self.by_alert.iter().filter(move |(_, duty)| matches(*duty)).map(|(hash, _)| *hash)
+    }
+
+    /// Returns the alerts with an overdue step that the destination has not got, ascending. A
+    /// renamed receiver gets its steps again, but must not open further incidents for them.
+    pub(crate) fn new_steps(&self) -> impl Iterator<Item = u64> {
+        self.alerts(|duty| duty == Duty::Step).filter(|hash| !self.inherited_steps.contains(hash))
     }
 
     /// Returns why none of the firing alerts causes a repeat, if that is so.

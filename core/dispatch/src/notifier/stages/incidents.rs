@@ -19,9 +19,16 @@ pub(crate) fn after(
     job: impl FnOnce() -> Job,
 ) -> Option<Incidents> {
     let is_open = |entry: &&Notified| entry.open().next().is_some();
-    let entry = cx.log.get(&plan.log_key).filter(is_open).filter(|_| !draft.has_new_destination);
-    let stored = entry.and_then(|entry| Incidents::read(&entry.data));
-    let Some(entry) = entry.filter(|entry| stored.is_some() || !entry.firing.is_empty()) else {
+    let entry = cx.log.get(&plan.log_key).filter(is_open);
+    // A new destination can be the same service, as when its key has moved to a file. So it keeps
+    // the incidents of steps. Another service ignores their resolutions.
+    let stored = entry
+        .and_then(|entry| Incidents::read(&entry.data))
+        .filter(|incidents| incidents.has_numbered() || !draft.has_new_destination);
+    let has_incident = |entry: &&Notified| {
+        stored.is_some() || (!entry.firing.is_empty() && !draft.has_new_destination)
+    };
+    let Some(entry) = entry.filter(has_incident) else {
         return draft.is_step_receiver.then(|| {
             if is_key_in_use(cx, plan, job()) {
                 Incidents::default().and_another()

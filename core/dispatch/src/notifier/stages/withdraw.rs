@@ -2,7 +2,7 @@
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
-use campana_base::{id::GroupId, time::Timestamp};
+use campana_base::id::GroupId;
 use campana_integrations::NotificationAlert;
 use campana_model::{
     alert::{self, Mark, firing},
@@ -142,21 +142,5 @@ pub(crate) fn delivered_to_predecessor(cx: &mut Context<'_>, id: GroupId, plan: 
     let over = sorted(over.map(|copy| copy.hash).collect());
     if !over.is_empty() {
         cx.log.apply(cx.state.now.wall, key, Cause::Withdrawn(&over));
-    }
-}
-
-/// Makes the `pages` that a person has lacked `since` a time pending under the keys of the
-/// `successors`.
-#[cold]
-pub(crate) fn hand_over(cx: &mut Context<'_>, successors: &[Key], pages: &[u64], since: Timestamp) {
-    let now = cx.state.now.wall;
-    for key in successors {
-        // A peer may have sent the page to the successor already.
-        let entry = cx.log.get(key).filter(|entry| entry.timestamp >= since);
-        let lacks = |hash: &u64| {
-            entry.is_none_or(|entry| !entry.fires(*hash) && !has(&entry.resolved, *hash))
-        };
-        let lacking = Vec::from_iter(pages.iter().copied().filter(lacks));
-        cx.log.apply(now, key, Cause::Due(&lacking, now));
     }
 }

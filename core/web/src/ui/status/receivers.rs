@@ -16,6 +16,9 @@ use crate::ui::{
     people,
 };
 
+/// Maximum refused pages that a row names. The API has all.
+const REFUSED_PAGES_SHOWN: usize = 5;
+
 /// A row of the table.
 struct Row<'a> {
     receiver: &'a Receiver,
@@ -70,6 +73,7 @@ impl<'a> Row<'a> {
             }
             td {
                 (self.state(cx, has_peers))
+                (self.refused(cx))
                 @if let Some(channel) = channel {
                     p.err {
                         "pages " bdi { (people::paged_by(cx, name, cx.now)) }
@@ -91,6 +95,24 @@ impl<'a> Row<'a> {
                     aria-label=(alloc::format!("Test {}", short(name, 80))) { "Test" }
             } } }
         } }
+    }
+
+    /// Lists the old pages that the receiver's own integrations refuse.
+    fn refused(&self, cx: Context<'_>) -> Markup {
+        let own = self.health[..self.receiver.integrations.len()].iter();
+        let pages = Vec::from_iter(own.flat_map(|(_, health)| health.refused.iter()));
+        html! {
+            @for page in pages.iter().take(REFUSED_PAGES_SHOWN) {
+                p.err {
+                    "refuses the resolved alert "
+                    bdi { (short(&alloc::format!("{}", page.labels), 120)) } ": "
+                    (short(&cx.view.config.error_for(cx.actor, &page.error), 300))
+                }
+            }
+            @if pages.len() > REFUSED_PAGES_SHOWN {
+                p.err { "and " (pages.len() - REFUSED_PAGES_SHOWN) " more" }
+            }
+        }
     }
 
     fn state(&self, cx: Context<'_>, has_peers: bool) -> Markup {

@@ -121,3 +121,25 @@ fn an_incident_that_resolves_under_a_silence_does_not_swallow_the_next() {
     test.until(700.0);
     assert_eq!(events(&test)[4..], ["+0", "+1"]);
 }
+
+#[test]
+fn the_incident_of_a_step_is_resolved_after_its_receiver_was_renamed() {
+    let steps = "steps: [{after: 100s, receiver: urgent}]";
+    for system in SYSTEMS {
+        for (members, restarts) in [(1, false), (1, true), (3, false)] {
+            let text = escalating(system, "a", steps);
+            let mut test = firing(members, &text);
+            test.until(200.0);
+            if restarts {
+                test.kill(0);
+            }
+            test.fleet.reload(&text.replace("urgent", "loud")).expect("it loads");
+            if restarts {
+                test.start(0);
+            }
+            let case = format!("{system} {members} {restarts}");
+            assert_eq!(resolve(&mut test, 500.0), ["-0", "-1"], "{case}");
+            assert!(!events(&test).contains(&"+2".into()), "{case}");
+        }
+    }
+}

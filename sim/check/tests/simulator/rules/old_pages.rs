@@ -6,15 +6,18 @@ use serde_json::{Value, json};
 use super::{DAY, HOUR, Test, config};
 
 const ABANDONED: &str = "campana_notification_alerts_abandoned_total{integration=\"webhook\"}";
-const PAGER: &str = "webhook_configs: [{url: 'http://pager/'}]";
+pub(super) const PAGER: &str = "webhook_configs: [{url: 'http://pager/'}]";
 const FALLBACK: &str = "  on_failure: {receiver: backup, after: 2m}\n\
                         - {name: backup, webhook_configs: [{url: 'http://backup/'}]}";
 
+/// Flags for long tests, in which the constant work of gossip would take most of the time.
+pub(super) const SLOW_GOSSIP: [&str; 2] =
+    ["--cluster.probe-interval=10s", "--cluster.gossip-interval=1s"];
+
 /// Returns a test in which `A/a` and `B/a` fired for five seconds while the pager was down. With
 /// the default timers, their pages are old at second 1501.
-fn outage(members: u32, text: &str, flags: &[&str]) -> Test {
-    // Slow gossip, because its constant work would take most of the time of these long tests.
-    let flags = [flags, &["--cluster.probe-interval=10s", "--cluster.gossip-interval=1s"]].concat();
+pub(super) fn outage(members: u32, text: &str, flags: &[&str]) -> Test {
+    let flags = [flags, &SLOW_GOSSIP].concat();
     let mut test = Test::new(members, text, &flags);
     test.set("pager", Behaviour::responds(503));
     for name in ["A/a", "B/a"] {
@@ -24,18 +27,18 @@ fn outage(members: u32, text: &str, flags: &[&str]) -> Test {
 }
 
 impl Test {
-    fn recover_at(&mut self, second: f64, receiver: &str) {
+    pub(super) fn recover_at(&mut self, second: f64, receiver: &str) {
         self.until(second);
         self.set(receiver, Behaviour::responds(200));
     }
 
     /// Returns the requests with a summary of old pages or its resolution.
-    fn old_summaries(&self, receiver: &str) -> Vec<Notification> {
+    pub(super) fn old_summaries(&self, receiver: &str) -> Vec<Notification> {
         let all = self.fleet.world.receivers().received(receiver).iter().map(Notification::read);
         all.filter(|sent| sent.group.starts_with("{}/old_pages:")).collect()
     }
 
-    fn abandoned(&mut self) -> u64 {
+    pub(super) fn abandoned(&mut self) -> u64 {
         let metrics = self.get("/metrics");
         let count = metrics.lines().find_map(|line| line.strip_prefix(ABANDONED));
         count.expect("the metric exists").trim().parse().expect("a number")
@@ -157,35 +160,6 @@ fn each_opsgenie_responder_and_jira_project_gets_its_own_summary() {
         let bodies =
             String::from_iter(requests.iter().map(|sent| String::from_utf8_lossy(&sent.body)));
         assert!(bodies.contains("to-A") && bodies.contains("to-B"), "{integration}: {bodies}");
-    }
-}
-
-#[test]
-fn a_summary_that_is_too_large_is_halved_and_one_refused_alert_blocks_no_other() {
-    // Only 413 names the size. The others are about the message because another one has passed.
-    for status in [413, 400, 500] {
-        let mut test = outage(1, &config("", ""), &[]);
-        ["C/a", "D/a"].into_iter().for_each(|name| test.post(0, name, 0.0, 5.0));
-        test.recover_at(1600.0, "pager");
-        let receivers = test.fleet.world.receivers_mut();
-        receivers.set_behaviour_for_body(
-            "pager",
-            "\"alertname\":\"C\"",
-            Behaviour::responds(status),
-        );
-        if status != 413 {
-            test.post(0, "Other/a", 1600.0, DAY);
-        }
-        test.until(HOUR);
-        let sent = test.old_summaries("pager");
-        let mut got =
-            Vec::from_iter(sent.iter().filter(|one| one.accepted).flat_map(|one| &one.firing));
-        got.sort_unstable();
-        assert_eq!(got, ["A/a", "B/a", "D/a"], "{status}");
-        let sizes = sent.iter().map(|one| one.firing.len()).skip_while(|size| *size < 4);
-        let sizes = sizes.skip_while(|size| *size == 4);
-        assert_eq!(sizes.take(1).collect::<Vec<_>>(), [2], "{status}");
-        assert!(sent.len() < 25, "{status}: {}", sent.len());
     }
 }
 

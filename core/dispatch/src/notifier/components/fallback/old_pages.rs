@@ -13,6 +13,7 @@ use super::{Fallbacks, digest::Digest};
 use crate::{
     context::Context,
     notification_log::{OldPage, Origin, Stage},
+    notifier::facts::inheritance::Heir,
 };
 
 impl Fallbacks {
@@ -53,7 +54,7 @@ impl Fallbacks {
         let copies = digests.into_iter().flat_map(|digest| {
             let copy = labelled(cx, digest, &page);
             let keys = digest.keys(&digest.current_receivers(cx));
-            keys.into_iter().map(move |key| OldPage { key, ..copy.clone() })
+            keys.into_iter().map(move |key| copy.under(key))
         });
         Some((page.since, copies.collect()))
     }
@@ -65,7 +66,7 @@ impl Fallbacks {
 
     /// Returns the keys that take over the pages under the key of a digest, if a handoff or a
     /// reload has ended that one. The list is empty if the digest is gone.
-    pub(crate) fn successor_keys(&self, cx: &Context<'_>, key: &Key) -> Option<Vec<Key>> {
+    pub(crate) fn heirs(&self, cx: &Context<'_>, key: &Key) -> Option<Vec<Heir<'static>>> {
         let Some(digest) = self.find(key) else { return Some(Vec::new()) };
         let mut keys = digest.keys(&digest.current_receivers(cx));
         if keys.contains(key) {
@@ -75,7 +76,7 @@ impl Fallbacks {
             // The fallback's own integrations have their own pages.
             keys.retain(|other| other.receiver != digest.receiver);
         }
-        Some(keys)
+        Some(keys.into_iter().map(Heir::in_digest).collect())
     }
 
     /// Returns the digests that replace the receiver of a key: its own, and those of the `on_call`

@@ -1,0 +1,275 @@
+//! Finds who has got the firing of a resolved alert that still has an undelivered page, and enters
+//! that into [`Reached`](crate::notification_log::Reached).
+//!
+//! A delivery leaves several *marks*, which are hashes. Each outlasts other edits:
+//!
+//! | Mark | Stands for | Outlasts |
+//! |---|---|---|
+//! | Settings | The integration's destination, account and tokens | Another receiver name |
+//! | Place | One destination or recipient of a receiver | Another token or query |
+//! | Group | The settings in one group, for which templates can select a channel | A new position |
+//! | Team | An `on_call` receiver, one of whose people has got the firing | A handoff |
+
+use alloc::{sync::Arc, vec::Vec};
+
+use campana_base::{
+    hash::xxh64_seeded,
+    id::{AlertId, GroupId},
+    time::Timestamp,
+};
+use campana_config::outline::IntegrationOutline;
+use campana_integrations::NotificationAlert;
+use campana_labels::Labels;
+use campana_model::{
+    alert::{self, firing},
+    nflog::{Key, hashes::has},
+    route::Route,
+};
+
+use super::due;
+use crate::{
+    context::Context,
+    notification_log::{OldPage, Stage, group_key_of, keys_of},
+    sender::hash_of,
+};
+
+/// One firing of an alert, which need not be in the store any more.
+pub(crate) struct Firing<'a> {
+    pub(crate) hash: u64,
+    pub(crate) labels: Labels,
+    /// Whoever has got the alert while it fired at this time or later has got the firing.
+    pub(crate) start: Timestamp,
+    /// The routes that the alert has now.
+    pub(crate) routes: Vec<&'a Route>,
+}
+
+impl<'a> Firing<'a> {
+    /// Returns the last firing of a stored alert.
+    pub(crate) fn of_alert(cx: &Context<'a>, entry: &alert::Entry) -> Self {
+        let tree = &cx.state.config.tree;
+        Self {
+            hash: entry.nflog_hash,
+            labels: entry.alert.labels.clone(),
+            start: firing::earliest_start(&entry.alert),
+            routes: entry.routes.iter().map(|id| tree.route(*id)).collect(),
+        }
+    }
+
+    /// Returns the firing of an alert in a notification or an old page.
+    pub(crate) fn of_copy(cx: &Context<'a>, copy: &NotificationAlert) -> Self {
+        let (tree, alert) = (&cx.state.config.tree, &copy.alert);
+        let mut ids = Vec::new();
+        tree.matches(&alert.labels, &mut ids);
+        Self {
+            hash: copy.hash,
+            labels: alert.labels.clone(),
+            start: firing::earliest_start(alert),
+            routes: ids.into_iter().map(|id| tree.route(id)).collect(),
+        }
+    }
+
+    pub(crate) fn group_key(&self, route: &Route) -> Arc<str> {
+        group_key_of(route, &self.labels)
+    }
+
+    /// Returns the keys that the alert's groups have used or would use now, with their routes.
+    pub(crate) fn keys(&self, cx: &Context<'a>) -> Vec<(&'a Route, Key)> {
+        let config = cx.state.config;
+        let mut all = Vec::new();
+        for &route in &self.routes {
+            let group_key = self.group_key(route);
+            let mut keys = Vec::from_iter(cx.log.used_keys(config, route, group_key.clone()));
+            // A person who has only an old page has neither an entry nor a pending page.
+            let schedule = cx.schedule();
+            let selected =
+                |on_call: &Arc<str>| schedule.roster().selected(on_call, cx.state.now.wall);
+            let people = schedule.on_call_receivers(&route.receiver).flat_map(selected);
+            keys.extend(people.flat_map(|name| keys_of(config.receiver(name), group_key.clone())));
+            keys.sort_unstable();
+            keys.dedup();
+            all.extend(keys.into_iter().map(|key| (route, key)));
+        }
+        all
+    }
+
+    /// Returns whether a recipient under a key has a page for this firing or a later one, which
+    /// will be tried again.
+    pub(crate) fn has_page(&self, cx: &Context<'_>, key: &Key) -> bool {
+        let is_current =
+            |old: &Arc<OldPage>| old.stage == Stage::Due && old.copy.alert.ends_at.at >= self.start;
+        cx.log.backlog(key).has_page(self.hash)
+            || cx.log.old_pages().unsent(key, self.hash).is_some_and(is_current)
+    }
+
+    /// Begins to watch the alert, with the deliveries that the log has so far.
+    pub(crate) fn watch(&self, cx: &mut Context<'a>) {
+        if cx.log.reached().was_searched(self.hash, self.start) {
+            return;
+        }
+        cx.log.watch(self.hash, self.start);
+        let keys = self.keys(cx);
+        let with_page = keys.iter().filter(|(_, key)| self.has_page(cx, key));
+        let groups = Vec::from_iter(with_page.map(|(_, key)| key.group_key.clone()));
+        for (route, key) in &keys {
+            self.search(cx, key, groups.contains(&key.group_key));
+            // The alert has flapped between two flushes, so its new firing was no news there. In
+            // the entry of a step or of a route with time intervals, the alert can be a leftover.
+            let is_always_notified = route.receiver == key.receiver && !has_intervals(route);
+            if is_always_notified
+                && cx.log.delivered_at(key, self.hash).is_some()
+                && !self.has_page(cx, key)
+                && cx.lost_messages(key, self.hash).next().is_none()
+            {
+                note(cx, key, self.hash, self.start);
+            }
+        }
+        for key in Vec::from_iter(cx.log.digest_keys().into_iter().cloned()) {
+            self.search(cx, &key, false);
+        }
+    }
+
+    /// Notes a delivery of the watched alert that the entry of a key shows.
+    ///
+    /// A resolution alone proves nothing, because an alert that is too short for a group is only
+    /// reported as resolved. But if the key `shares_group` with a page, the flush that has made
+    /// that page has made one for this key too.
+    pub(crate) fn search(&self, cx: &mut Context<'_>, key: &Key, shares_group: bool) {
+        let resolved_at = || {
+            let entry = cx.log.own_entry(key).filter(|entry| has(&entry.resolved, self.hash))?;
+            let is_proof = shares_group && cx.lost_messages(key, self.hash).next().is_none();
+            (is_proof && !self.has_page(cx, key)).then_some(entry.timestamp)
+        };
+        if let Some(at) = delivered_at(cx, key, self.hash).max(resolved_at()) {
+            note(cx, key, self.hash, at);
+        }
+    }
+
+    /// Returns whether anybody has got the watched firing.
+    pub(crate) fn has_reached_anybody(&self, cx: &Context<'_>) -> bool {
+        cx.log.reached().since(self.hash, self.start).next().is_some()
+    }
+
+    /// Returns whether the destination of a key has got the watched firing, in any group.
+    pub(crate) fn has_reached_destination(&self, cx: &Context<'_>, key: &Key) -> bool {
+        let has_place = |place: &u64| self.has_mark(cx, place_mark(key, *place));
+        destination(cx, key).is_some_and(|own| {
+            self.has_mark(cx, own.fingerprint) || own.places.iter().all(has_place)
+        })
+    }
+
+    /// Returns whether the destination of a key has got the watched firing in the group of that
+    /// key.
+    pub(crate) fn has_reached_group(&self, cx: &Context<'_>, key: &Key) -> bool {
+        destination(cx, key).is_some_and(|own| self.has_mark(cx, group_mark(key, own)))
+    }
+
+    /// Returns whether an `on_call` receiver has delivered the watched firing to one of its people.
+    pub(crate) fn has_reached_team(&self, cx: &Context<'_>, on_call: &str) -> bool {
+        self.has_mark(cx, team_mark(on_call))
+    }
+
+    fn has_mark(&self, cx: &Context<'_>, mark: u64) -> bool {
+        cx.log.reached().since(self.hash, self.start).any(|known| known == mark)
+    }
+}
+
+/// Watches those `resolved` alerts of a flushing group that have an undelivered page. The flush is
+/// about to send their resolutions, with which the log forgets them.
+#[inline]
+pub fn watch_resolved(cx: &mut Context<'_>, id: GroupId, resolved: &[(AlertId, Timestamp)]) {
+    if cx.log.all_pending().next().is_none() && !cx.log.may_have_deferred() {
+        return;
+    }
+    let config = cx.state.config;
+    let group = cx.state.groups.get(id).expect("the group is flushing");
+    let own = cx.log.used_keys(config, config.tree.route(group.route), group.key.clone());
+    let behind = Vec::from_iter(own.filter(|key| !cx.log.backlog(key).is_empty()));
+    for (alert, _) in resolved {
+        let entry = cx.state.alert(*alert);
+        let has_page = |key: &Key| cx.log.backlog(key).has_page(entry.nflog_hash);
+        let has_page_elsewhere =
+            || entry.routes.len() > 1 && cx.log.alert_keys(config, entry).any(|key| has_page(&key));
+        if behind.iter().any(has_page) || has_page_elsewhere() {
+            Firing::of_alert(cx, entry).watch(cx);
+        }
+    }
+}
+
+/// Notes the watched alerts that a new entry, which may be a peer's, shows as delivered.
+#[cold]
+pub fn note_deliveries(cx: &mut Context<'_>, key: &Key) {
+    let Some(entry) = cx.log.get(key) else { return };
+    let notes = entry.notes();
+    let resolved = notes.resolutions.iter().map(|resolution| resolution.hash);
+    let inherited = notes.inherited.iter().map(|(hash, _)| *hash);
+    let named = entry.firing.iter().copied().chain(resolved).chain(inherited);
+    for hash in Vec::from_iter(named.filter(|hash| cx.log.reached().is_watched(*hash))) {
+        if let Some(at) = delivered_at(cx, key, hash) {
+            note(cx, key, hash, at);
+        }
+    }
+}
+
+/// Notes that all recipients under a key have got a watched alert that fired `at` a time.
+pub(crate) fn note(cx: &mut Context<'_>, key: &Key, hash: u64, at: Timestamp) {
+    let marks = marks(cx, key, at);
+    cx.log.note_reached(hash, &marks, at);
+}
+
+/// Takes back the delivery of an alert whose message from the time `sent_at` has not arrived.
+pub(crate) fn retract(cx: &mut Context<'_>, key: &Key, hash: u64, sent_at: Timestamp) {
+    let marks = marks(cx, key, sent_at);
+    cx.log.retract_reached(hash, &marks);
+}
+
+/// Returns whether time intervals can mute a route.
+pub(crate) const fn has_intervals(route: &Route) -> bool {
+    !route.mute_time_intervals.is_empty() || !route.active_time_intervals.is_empty()
+}
+
+/// Returns the integration of a key. During a reload, the keys of the log can still refer to the
+/// last configuration, so this does not ask the active one.
+pub(crate) fn destination<'a>(cx: &'a Context<'_>, key: &Key) -> Option<&'a IntegrationOutline> {
+    cx.log.known_config()?.outline.integration(key)
+}
+
+/// Returns when an alert was last known to fire, if the entry of a key shows that every recipient
+/// has got it.
+fn delivered_at(cx: &Context<'_>, key: &Key, hash: u64) -> Option<Timestamp> {
+    let entry = cx.log.own_entry(key).filter(|entry| !entry.defers(hash))?;
+    let is_lacked =
+        cx.log.old_pages().unsent(key, hash).is_some_and(|old| !old.recipients.is_empty());
+    let firing_at = cx.log.delivered_at(key, hash);
+    // The log has a message that did not arrive as a delivery, and its resolution too.
+    if let Some(lost_at) = cx.lost_messages(key, hash).map(|(_, message)| message.as_of).max() {
+        let is_later = entry.fires(hash) && entry.sent_at(hash) > lost_at + firing::POST_SPREAD;
+        return firing_at.filter(|_| is_later && !is_lacked);
+    }
+    let resolution = entry.resolution(hash).filter(|resolution| resolution.was_delivered);
+    firing_at.max(resolution.map(|resolution| resolution.at)).filter(|_| !is_lacked)
+}
+
+/// Returns the marks of a delivery under a key `at` a time.
+fn marks(cx: &Context<'_>, key: &Key, at: Timestamp) -> Vec<u64> {
+    let Some(own) = destination(cx, key) else { return Vec::new() };
+    let mut marks = Vec::from([own.fingerprint, group_mark(key, own)]);
+    marks.extend(own.places.iter().map(|place| place_mark(key, *place)));
+    let responders = cx.log.responders_of(key);
+    for route in cx.state.config.tree.routes_of(&key.group_key) {
+        let teams = due::selecting(cx, &route.receiver, &responders, &key.receiver, at);
+        marks.extend(teams.iter().map(|on_call| team_mark(on_call)));
+    }
+    marks
+}
+
+fn place_mark(key: &Key, place: u64) -> u64 {
+    xxh64_seeded(key.receiver.as_bytes(), place)
+}
+
+fn group_mark(key: &Key, integration: &IntegrationOutline) -> u64 {
+    xxh64_seeded(key.group_key.as_bytes(), integration.fingerprint)
+}
+
+fn team_mark(on_call: &str) -> u64 {
+    hash_of(&["on_call", on_call])
+}

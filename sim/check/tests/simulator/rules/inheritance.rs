@@ -1,0 +1,314 @@
+//! Rule 1: who inherits an undelivered page, and when a time interval ends one.
+//!
+//! In each test, `A/a` fires for the first 100 seconds, and the receiver `dead` is down.
+
+use campana_sim_world::Behaviour;
+
+use super::{DAY, HOUR, Test, old_pages::SLOW_GOSSIP};
+
+/// A time at which the undelivered page is pending, and two at which it is old. At the last one,
+/// the log entries have expired.
+const PENDING: f64 = 400.0;
+const OLD: f64 = HOUR;
+const FORGOTTEN: f64 = 10.0 * HOUR;
+
+const PAGE: [&str; 2] = ["+A/a", "-A/a"];
+const NOTHING: [&str; 0] = [];
+
+/// Returns a configuration. Each of the `routes` is a receiver, which further keys can follow, and
+/// gets every alert. The receiver `NAME` posts to the host `NAME`, and so does `NAME2`.
+fn routed(routes: &[&str]) -> String {
+    let routes = routes.iter().map(|route| format!("{{continue: true, receiver: {route}}}"));
+    let hooks = ["chat", "dead", "new", "ann", "bob"].into_iter().flat_map(|host| {
+        let hook = format!("webhook_configs: [{{url: 'http://{host}/'}}]");
+        ["", "2"].map(|suffix| format!("- {{name: {host}{suffix}, {hook}}}\n"))
+    });
+    let is_used = |hook: &String| {
+        !hook.contains("2,") || routes.clone().any(|route| route.contains(&hook[9..14]))
+    };
+    format!(
+        "route: {{receiver: nobody, group_by: [alertname], group_wait: 1s, group_interval: 30s,\n  \
+         routes: [{}]}}\n\
+         time_intervals: [{{name: hours, time_intervals: [{{years: ['1999']}}]}}]\n\
+         receivers:\n- {{name: nobody}}\n{}",
+        Vec::from_iter(routes.clone()).join(", "),
+        String::from_iter(hooks.filter(is_used)),
+    )
+}
+
+fn extended(config: &str, extensions: &str) -> String {
+    format!("{config}--- # campana extensions file: more.yml\n{extensions}\n")
+}
+
+/// Returns a configuration in which `chat` escalates to a receiver.
+fn escalating(step: &str) -> String {
+    let steps = format!("[{{after: 20s, receiver: {step}}}]");
+    extended(&routed(&["chat"]), &format!("escalations: [{{receiver: chat, steps: {steps}}}]"))
+}
+
+fn fired(members: u32, config: &str, down: &[&str]) -> Test {
+    let mut test = Test::new(members, config, &SLOW_GOSSIP);
+    for host in ["dead"].iter().chain(down) {
+        test.set(host, Behaviour::responds(503));
+    }
+    test.post_at(0.0, "A/a", 0.0, 100.0);
+    test
+}
+
+impl Test {
+    fn reload_at(&mut self, second: f64, config: &str) {
+        self.until(second);
+        self.fleet.reload(config).expect("it loads");
+    }
+
+    /// Kills all members, and starts them with a configuration.
+    fn restart_at(&mut self, second: f64, config: &str) {
+        self.until(second);
+        let members = 0..self.fleet.hosts().len();
+        members.clone().for_each(|member| self.kill(member));
+        self.fleet.reload(config).expect("nothing runs");
+        members.for_each(|member| self.start(member));
+    }
+
+    /// Lets every receiver work from a second on, and runs until all have had their attempts.
+    fn recover_all_at(&mut self, second: f64) {
+        for host in ["chat", "dead", "new", "ann", "bob"] {
+            self.recover_at(second, host);
+        }
+        self.until(second + 1.2 * HOUR);
+    }
+}
+
+/// The members, the time of an edit, and whether it comes with a restart.
+const CASES: [(u32, f64, bool); 7] = [
+    (1, PENDING, false),
+    (1, PENDING, true),
+    (1, OLD, false),
+    (1, OLD, true),
+    (1, FORGOTTEN, true),
+    (2, PENDING, false),
+    (2, OLD, false),
+];
+
+/// Plays an edit in all [`CASES`], and requires the same notifications of `chat`, `dead` and `new`.
+#[track_caller]
+fn assert_edit(before: &str, after: &str, down: &[&str], expected: [&[&str]; 3]) {
+    for (members, at, restarts) in CASES {
+        let mut test = fired(members, before, down);
+        if restarts {
+            test.restart_at(at, after);
+        } else {
+            test.reload_at(at, after);
+        }
+        test.recover_all_at(at + 60.0);
+        let case = format!("{members} members, at {at}, restart: {restarts}\n{after}");
+        assert_eq!(["chat", "dead", "new"].map(|host| test.alerts(host)), expected, "{case}");
+        assert_eq!(test.abandoned(), 0, "{case}");
+    }
+}
+
+#[test]
+fn a_removed_route_pages_nobody_who_has_got_the_alert() {
+    assert_edit(&routed(&["dead", "chat"]), &routed(&["chat"]), &[], [&PAGE, &NOTHING, &NOTHING]);
+}
+
+#[test]
+fn a_removed_or_replaced_step_does_not_page_the_route_again() {
+    for after in [routed(&["chat"]), escalating("new")] {
+        assert_edit(&escalating("dead"), &after, &[], [&PAGE, &NOTHING, &NOTHING]);
+    }
+}
+
+#[test]
+fn a_destination_has_got_the_alert_under_any_name_and_in_any_group() {
+    for route in ["chat2", "chat, group_by: [instance]"] {
+        let (before, after) = (routed(&["dead", "chat"]), routed(&[route]));
+        assert_edit(&before, &after, &[], [&PAGE, &NOTHING, &NOTHING]);
+    }
+}
+
+#[test]
+fn a_page_that_nobody_has_got_goes_to_the_new_receiver() {
+    assert_edit(&routed(&["dead"]), &routed(&["new"]), &[], [&NOTHING, &NOTHING, &PAGE]);
+}
+
+#[test]
+fn a_page_follows_its_renamed_or_regrouped_receiver() {
+    for route in ["dead2", "dead, group_by: [instance]"] {
+        let (before, after) = (routed(&["dead", "chat"]), routed(&[route, "chat"]));
+        assert_edit(&before, &after, &[], [&PAGE, &PAGE, &NOTHING]);
+    }
+}
+
+#[test]
+fn a_dead_destination_with_a_page_of_its_own_gets_that_one() {
+    let (before, after) = (routed(&["dead", "chat"]), routed(&["chat"]));
+    assert_edit(&before, &after, &["chat"], [&PAGE, &NOTHING, &NOTHING]);
+}
+
+#[test]
+fn the_pages_of_receivers_that_are_all_removed_become_one() {
+    let (before, after) = (routed(&["dead", "chat"]), routed(&["new"]));
+    assert_edit(&before, &after, &["chat"], [&NOTHING, &NOTHING, &PAGE]);
+}
+
+#[test]
+fn dead_receivers_that_are_all_renamed_keep_their_pages() {
+    let (before, after) = (routed(&["dead", "chat"]), routed(&["chat2", "dead2"]));
+    assert_edit(&before, &after, &["chat"], [&PAGE, &PAGE, &NOTHING]);
+}
+
+#[test]
+fn a_former_holder_gets_the_page_back_when_the_edit_is_reverted() {
+    for (members, at, _) in CASES {
+        let mut test = fired(members, &routed(&["dead"]), &["new"]);
+        test.reload_at(at, &routed(&["new"]));
+        test.reload_at(at + 100.0, &routed(&["dead"]));
+        test.recover_all_at(at + 200.0);
+        assert_eq!(["dead", "new"].map(|host| test.alerts(host)), [&PAGE[..], &[]], "{at}");
+    }
+}
+
+#[test]
+fn a_receiver_that_has_got_the_alert_is_remembered_while_it_is_removed() {
+    for (members, at, _) in CASES {
+        let mut test = fired(members, &routed(&["dead", "chat"]), &[]);
+        test.reload_at(at, &routed(&["dead"]));
+        test.restart_at(at + 100.0, &routed(&["chat"]));
+        test.recover_all_at(at + 200.0);
+        assert_eq!(test.alerts("chat"), PAGE, "{members} at {at}");
+    }
+}
+
+#[test]
+fn an_earlier_firing_is_no_evidence() {
+    for at in [HOUR + PENDING, HOUR + OLD] {
+        let mut test = fired(1, &routed(&["dead", "chat"]), &[]);
+        test.reload_at(1000.0, &routed(&["dead"]));
+        test.post_at(HOUR, "A/a", HOUR, HOUR + 100.0);
+        test.reload_at(at, &routed(&["chat"]));
+        test.recover_all_at(at + 60.0);
+        assert_eq!(test.alerts("chat"), [PAGE, PAGE].concat(), "{at}");
+    }
+}
+
+#[test]
+fn a_delivery_that_only_a_peer_has_made_is_evidence() {
+    for at in [PENDING, OLD] {
+        // The second member cannot reach `chat`, and outlives the first.
+        let mut test = Test::new(2, &routed(&["dead", "chat"]), &SLOW_GOSSIP);
+        test.set("dead", Behaviour::responds(503));
+        let (second, down) = (test.fleet.host(1), Some(Behaviour::Refuses));
+        test.fleet.world.receivers_mut().set_behaviour_for_host(second, "chat", down);
+        test.post_at(0.0, "A/a", 0.0, 100.0);
+        test.until(at - 100.0);
+        test.kill(0);
+        test.fleet.world.receivers_mut().set_behaviour_for_host(second, "chat", None);
+        test.reload_at(at, &routed(&["chat"]));
+        test.recover_all_at(at + 60.0);
+        assert_eq!(test.alerts("chat"), PAGE, "{at}");
+    }
+}
+
+#[test]
+fn a_page_that_only_a_lost_peer_had_is_no_evidence() {
+    for at in [PENDING, OLD] {
+        // Only the first member has the route to `chat`, and its page dies with it.
+        let mut test = Test::new(2, &routed(&["dead"]), &SLOW_GOSSIP);
+        ["dead", "chat"].into_iter().for_each(|host| test.set(host, Behaviour::responds(503)));
+        let first = test.fleet.host(0);
+        test.fleet.world.write_config(first, &routed(&["dead", "chat"]));
+        assert_eq!(test.send(0, "POST", "/-/reload", "").0, 200);
+        test.post_at(0.0, "A/a", 0.0, 100.0);
+        test.until(at - 100.0);
+        test.kill(0);
+        test.reload_at(at, &routed(&["chat"]));
+        test.recover_all_at(at + 60.0);
+        assert_eq!(test.alerts("chat"), PAGE, "{at}");
+    }
+}
+
+#[test]
+fn a_page_that_only_a_new_key_has_caused_ends_with_its_alert() {
+    for route in ["chat2", "chat, group_by: [instance]"] {
+        for (members, recovers_at) in [(1, PENDING), (1, OLD), (2, PENDING), (2, OLD)] {
+            let mut test = fired(members, &routed(&["chat"]), &[]);
+            test.until(40.0);
+            test.set("chat", Behaviour::responds(503));
+            test.reload_at(40.0, &routed(&[route]));
+            test.recover_all_at(recovers_at);
+            assert_eq!(test.alerts("chat"), PAGE, "{route}, {members}, {recovers_at}");
+        }
+    }
+}
+
+#[test]
+fn a_team_that_has_got_the_alert_counts_with_all_its_people() {
+    let with_team = |test: &Test, routes: &[&str]| {
+        // Ann hands over to Bob at second 200.
+        let from = &test.fleet.stamp(test.began, 200.0 - DAY)[..19];
+        let team = format!(
+            "people: [{{name: ann, via: {{push: ann}}}}, {{name: bob, via: {{push: bob}}}}]\n\
+             schedules: [{{name: db, location: UTC, fallback: new, \
+             rotations: [{{from: '{from}', every: 1d, people: [ann, bob]}}]}}]\n\
+             receivers: [{{name: duty, on_call: {{schedule: db, via: push}}}}]"
+        );
+        extended(&format!("{}- {{name: duty}}\n", routed(routes)), &team)
+    };
+    for (members, at, _) in CASES {
+        for (ann_status, for_bob) in [(200, &NOTHING[..]), (503, &PAGE[..])] {
+            let mut test = Test::new(members, &routed(&["chat"]), &SLOW_GOSSIP);
+            test.set("dead", Behaviour::responds(503));
+            test.set("ann", Behaviour::responds(ann_status));
+            test.reload_at(0.0, &with_team(&test, &["dead", "duty"]));
+            test.post_at(0.0, "A/a", 0.0, 100.0);
+            test.reload_at(at, &with_team(&test, &["duty"]));
+            test.until(at + HOUR);
+            assert_eq!(test.alerts("bob"), for_bob, "{members} at {at}, {ann_status}");
+        }
+    }
+}
+
+/// Plays a time interval that mutes the routes with `HOURS` from the time [`OLD`] on for two hours.
+/// All receivers recover meanwhile. `then` are the routes from the start of that mute.
+fn muted_for_two_hours(members: u32, routes: &[&str], then: &[&str], down: &[&str]) -> Test {
+    let with = |routes: &[&str], years: &str| {
+        routed(routes).replace("HOURS", "mute_time_intervals: [hours]").replace("1999", years)
+    };
+    let mut test = fired(members, &with(routes, "1999"), down);
+    test.reload_at(OLD, &with(then, "2000:2999"));
+    test.recover_all_at(OLD + 0.5 * HOUR);
+    assert_eq!(test.alerts("dead"), NOTHING, "it is muted");
+    test.reload_at(OLD + 2.0 * HOUR, &with(then, "1999"));
+    test.until(OLD + 3.0 * HOUR);
+    test
+}
+
+#[test]
+fn a_time_interval_ends_an_old_page_if_somebody_has_got_the_alert_or_will() {
+    let routes = ["dead, HOURS", "chat"];
+    for members in [1, 2] {
+        for (then, down) in [(&routes[..], &[][..]), (&routes[..1], &[]), (&routes, &["chat"])] {
+            let mut test = muted_for_two_hours(members, &routes, then, down);
+            let sent = ["chat", "dead"].map(|host| test.alerts(host));
+            assert_eq!(sent, [&PAGE[..], &NOTHING], "{members}, {then:?}, {down:?}");
+            assert_eq!(test.abandoned(), 0);
+        }
+    }
+}
+
+#[test]
+fn the_last_old_page_of_an_alert_waits_for_its_route() {
+    let [night, chat] = ["dead, HOURS", "chat, HOURS"];
+    for members in [1, 2] {
+        // There is no other destination, or it is dead and muted too, or dead and removed.
+        for (routes, then) in [
+            (&[night][..], &[night][..]),
+            (&[night, chat], &[night, chat]),
+            (&[night, "chat"], &[night]),
+        ] {
+            let test = muted_for_two_hours(members, routes, then, &["chat"]);
+            assert_eq!(test.alerts("dead"), PAGE, "{members}, {routes:?}, {then:?}");
+        }
+    }
+}
