@@ -1,9 +1,10 @@
 //! How long a test has to continue after its last event, so that no new notification is missed.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use campana_config::Config;
 use campana_core::{simulation::pending, time::Timestamp};
+use campana_labels::Labels;
 use campana_model::{alert::Alert, route::Route};
 use campana_snapshot::View;
 
@@ -11,8 +12,6 @@ use campana_snapshot::View;
 const HORIZON: Duration = Duration::from_secs(366 * 86_400);
 /// An alert that ends later than this is one that the test never resolves.
 const ENDLESS: Duration = Duration::from_secs(5 * 366 * 86_400);
-/// No page is old before this age.
-const PAGE_AGE_MIN: Duration = Duration::from_mins(15);
 /// The longest wait between two attempts of a summary of old pages.
 const SUMMARY_WAIT_MAX: Duration = Duration::from_hours(1);
 /// The resolution of time intervals.
@@ -26,10 +25,14 @@ pub(super) struct Wait {
 }
 
 /// Returns how long to continue before asking again; `None` if only repeats can follow.
+/// `old_pages` are the alerts that wait for a summary.
 ///
 /// # Errors
 /// An alert or a silence ends too far ahead.
-pub(super) fn next_wait(view: &View) -> Result<Option<Wait>, String> {
+pub(super) fn next_wait<'a>(
+    view: &View,
+    old_pages: impl Iterator<Item = &'a Labels>,
+) -> Result<Option<Wait>, String> {
     let now = view.at.wall;
     let alerts = view.alerts.iter().map(|(_, entry)| &entry.alert);
     let firing: Vec<_> = alerts.filter(|alert| !alert.is_resolved(now)).collect();
@@ -52,19 +55,30 @@ pub(super) fn next_wait(view: &View) -> Result<Option<Wait>, String> {
         return Ok(Some(Wait { duration, is_unmuted: false }));
     }
     let mut is_unmuted = true;
+    let mut unmuted_from = |route: &Route, from: Timestamp| {
+        let unmuted = first_unmuted(&view.config, route, from)?;
+        is_unmuted &=
+            route.mute_time_intervals.is_empty() && route.active_time_intervals.is_empty();
+        Some(unmuted)
+    };
     let flushes = pending::groups(view).into_iter().filter_map(|group| {
         let route = view.config.tree.route(group.route);
         let flush = view.wall_at(group.next_flush).max(now);
-        let unmuted = first_unmuted(&view.config, route, flush)?;
-        is_unmuted &=
-            route.mute_time_intervals.is_empty() && route.active_time_intervals.is_empty();
+        let unmuted = unmuted_from(route, flush)?;
         Some(if unmuted == flush { flush } else { unmuted + route.group_interval })
     });
-    // The summary of old pages has no group. Its next attempt is at most an hour away.
-    let pending_since = view.health.values().filter_map(|health| health.oldest).min();
-    let may_have_old_pages = pending_since.is_some_and(|since| now.since(since) > PAGE_AGE_MIN);
-    let summary = may_have_old_pages.then(|| now + SUMMARY_WAIT_MAX);
-    let Some(last) = flushes.chain(summary).max() else { return Ok(None) };
+    let last_flush = flushes.max();
+    // The summary of old pages has no group. Once their route is unmuted, its next attempt is at
+    // most an hour away.
+    let mut routes = BTreeSet::new();
+    for labels in old_pages {
+        let mut own = Vec::new();
+        view.config.tree.matches(labels, &mut own);
+        routes.extend(own);
+    }
+    let unmuted = routes.into_iter().filter_map(|id| unmuted_from(view.config.tree.route(id), now));
+    let last_summary = unmuted.max().map(|at| at + SUMMARY_WAIT_MAX);
+    let Some(last) = last_flush.max(last_summary) else { return Ok(None) };
     let duration = last.since(now) + pending::delivery_time(&view.config);
     Ok(Some(Wait { duration, is_unmuted }))
 }

@@ -483,14 +483,14 @@ impl Target for Simulated {
             self.hosts.iter().filter(|host| self.world.node(**host).is_some()).copied().collect();
         let first = runs.first().ok_or("no cluster member is running")?;
         let response = self.world.request(*first, method, path, body)?;
-        // Alerts are posted to every member, as Prometheus does it.
-        if path == "/api/v2/alerts" && method == "POST" {
+        // Prometheus posts its alerts to every member, and an operator reloads all of them.
+        if method == "POST" && matches!(path, "/api/v2/alerts" | "/-/reload") {
             for host in &runs[1..] {
                 self.world.request(*host, method, path, body)?;
             }
-            if self.sinks_are_receivers {
-                self.note_missed(body);
-            }
+        }
+        if method == "POST" && path == "/api/v2/alerts" && self.sinks_are_receivers {
+            self.note_missed(body);
         }
         Ok((response.status, response.body))
     }
@@ -567,7 +567,7 @@ impl Target for Simulated {
                 let passed = self.wall().since(view.at.wall);
                 view.at.wall = view.at.wall + passed;
                 view.at.instant = view.at.instant + passed;
-                waits.extend(idle::next_wait(&view)?);
+                waits.extend(idle::next_wait(&view, node.alerts_of_old_pages())?);
             }
             let Some(longest) = waits.iter().map(|wait| wait.duration).max() else { break };
             let delivered = self.accepted().len();

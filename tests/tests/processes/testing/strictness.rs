@@ -77,6 +77,36 @@ fn a_test_continues_until_only_repeats_can_follow() {
 }
 
 #[test]
+fn a_reload_reaches_all_members_and_the_test_waits_for_its_summary() {
+    let hook = |name: &str| {
+        format!(
+            "{{route: {{receiver: {name}}}, receivers: [{{name: {name}, \
+             webhook_configs: [{{url: 'http://127.0.0.1:1/{name}'}}]}}]}}"
+        )
+    };
+    let reload = format!("{{at: 2h, reload: {{config: {}}}}}", hook("new"));
+    check(
+        &hook("old"),
+        &[
+            (
+                format!(
+                    "tests: [{{members: 3, events: [{reload}, {{at: 3h, post: A}}], until: 4h, \
+                     expect: [{{receiver: new, firing: A}}]}}]"
+                ),
+                "",
+            ),
+            (
+                format!(
+                    "tests: [{{events: [{{fails: old}}, {{post: A}}, {{at: 4m, resolve: A}}, \
+                     {reload}], expect: []}}]"
+                ),
+                "sent    new",
+            ),
+        ],
+    );
+}
+
+#[test]
 fn everything_in_a_file_is_checked_or_refused() {
     let expecting = |it: &str| format!("tests: [{{events: [{{post: A}}], expect: [{it}]}}]");
     let allowing = |it: &str| expecting(it).replace("expect:", "others: allowed, expect:");
