@@ -11,6 +11,7 @@ mod delivery;
 mod duplicates;
 mod escalation;
 mod fallback;
+mod false_pages;
 mod findings;
 mod flush;
 mod group_status;
@@ -35,7 +36,7 @@ pub use self::{
 };
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 21] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 22] = [
     answers::check,
     calls::check,
     comparison::check,
@@ -43,6 +44,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 21] = [
     duplicates::check,
     escalation::check,
     fallback::check,
+    false_pages::check,
     flush::check,
     group_status::check,
     group_wait::check,

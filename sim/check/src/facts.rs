@@ -13,7 +13,11 @@ mod single_post;
 
 use std::collections::BTreeMap;
 
-pub(crate) use self::{cluster::Cluster, duty::Duty, firing::Firing};
+pub(crate) use self::{
+    cluster::Cluster,
+    duty::Duty,
+    firing::{Firing, Update},
+};
 use crate::{
     rules,
     run::Run,

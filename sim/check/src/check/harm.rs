@@ -22,7 +22,7 @@ pub enum Harm {
 }
 
 /// The harm of the checks whose names begin with a text. The first match applies.
-const BY_NAME: [(&str, Harm); 35] = [
+const BY_NAME: [(&str, Harm); 36] = [
     ("operation: the run completes", Harm::Aborted),
     ("lost page:", Harm::LostPage),
     ("calls: a due alert", Harm::LatePage),
@@ -42,6 +42,7 @@ const BY_NAME: [(&str, Harm); 35] = [
     ("calls: none", Harm::NeedlessPage),
     ("escalation:", Harm::NeedlessPage),
     ("fallback:", Harm::NeedlessPage),
+    ("false page:", Harm::NeedlessPage),
     ("group wait:", Harm::NeedlessPage),
     ("heartbeats:", Harm::NeedlessPage),
     ("manual:", Harm::NeedlessPage),
