@@ -3,7 +3,8 @@
 //! Prometheus posts a firing alert with an end four minutes ahead. To a clock that is further ahead
 //! than that, each post looks like a resolution. The difference is that the end of a resolution
 //! stays the same, while that of a firing alert advances. Replicas resend different ends of one
-//! resolution, so only an end beyond all earlier ones counts, and only if a sender renews its own.
+//! resolution, so only an end beyond all earlier ones counts, and only if a sender renews its own
+//! or the ends are too far apart for replicas.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::time::Duration;
@@ -20,6 +21,10 @@ use super::downtime::RENEWABLE_EXPIRY_MAX;
 
 /// An end that is older than this on arrival is not the sender's present.
 pub(super) const OLD_END_AGE: Duration = Duration::from_secs(10);
+
+/// How far apart the ends can be with which replicas resolve one alert: a scrape and an evaluation
+/// interval of two minutes each.
+const REPLICA_SPREAD_MAX: Duration = Duration::from_mins(4);
 
 /// How many advancing ends show a firing alert. The resolutions of a pair of senders make two.
 const ADVANCING_ENDS_MIN: u8 = 3;
@@ -77,7 +82,9 @@ struct Series {
     last: OldPost,
     /// The latest end that the alert has had, as far as this series knows.
     latest_end: Timestamp,
-    /// How many posts in a row each had a later end than that.
+    /// The end of its first post.
+    first_end: Timestamp,
+    /// How many posts in a row each had a later end than all before them.
     length: u8,
     /// The senders of those posts, each as one bit that its hash selects.
     senders: u64,
@@ -121,6 +128,7 @@ impl Series {
         Self {
             last: first,
             latest_end: latest_end.max(first.end),
+            first_end: first.end,
             length: 1,
             senders: first.sender_bit(),
             has_renewal: false,
@@ -136,12 +144,16 @@ impl Series {
             *self = Self {
                 last: post,
                 latest_end: post.end,
+                first_end: self.first_end,
                 length: self.length.saturating_add(1),
                 senders: self.senders | post.sender_bit(),
                 has_renewal: self.has_renewal || self.senders & post.sender_bit() != 0,
                 advance,
             };
-            let is_firing = self.length >= ADVANCING_ENDS_MIN && self.has_renewal;
+            // A sender can put a time or a value into its URL, and then never looks the same.
+            let is_one_sender =
+                self.has_renewal || post.end.since(self.first_end) > REPLICA_SPREAD_MAX;
+            let is_firing = self.length >= ADVANCING_ENDS_MIN && is_one_sender;
             return if is_firing { Progress::KeepsAdvancing(both) } else { Progress::Advanced };
         }
         if post.end > last.end {

@@ -111,6 +111,16 @@ fn a_fast_clock_pages_once_for_a_pair_of_senders() {
 }
 
 #[test]
+fn a_fast_clock_pages_for_a_sender_whose_url_changes() {
+    let mut test = fast_server();
+    for second in (0..=300).step_by(60).map(f64::from) {
+        test.post_from(second, &format!("at-{second}"), 0.0, second + 240.0);
+    }
+    test.until(310.0);
+    assert_eq!(test.alerts("pager"), ["+A/a"]);
+}
+
+#[test]
 fn a_watchdog_keeps_beating_at_a_fast_clock() {
     let extensions = "heartbeats: [{name: prometheus, matchers: [alertname=A], timeout: 5m}]";
     let joined =
