@@ -125,6 +125,10 @@ pub const TRY_LATER: &str = "try-later";
 /// own code is not used, since 502 to 504 would be taken for an outage.
 pub(crate) const ALL_REFUSED: u16 = 550;
 
+/// The status of a session whose message exceeds the server's maximum size (RFC 1870).
+#[doc(hidden)]
+pub const TOO_LARGE: u16 = 552;
+
 /// The reply codes for too many recipients in one transaction (RFC 5321, section 4.5.3.1.10).
 const TOO_MANY_RECIPIENTS: [u16; 2] = [452, 552];
 
@@ -568,11 +572,17 @@ impl Session {
     /// Ends the session because a working server does not accept this mail.
     fn end_unaccepted(&mut self, stage: &Stage, code: u16, text: &str) {
         let error = self.error(&stage.operation(), text);
-        let result = if is_permanent(code) && !self.is_follow_up {
-            Err(SendError { kind: SendErrorKind::Invalid, ..error })
-        } else {
-            let status = if is_permanent(code) { ALL_REFUSED } else { code };
-            Ok(HttpResponse { status, headers: Vec::new(), body: error.message.into_bytes() })
+        let status = match code {
+            _ if !is_permanent(code) => Some(code),
+            _ if self.is_follow_up => Some(ALL_REFUSED),
+            TOO_LARGE => Some(TOO_LARGE),
+            _ => None,
+        };
+        let result = match status {
+            Some(status) => {
+                Ok(HttpResponse { status, headers: Vec::new(), body: error.message.into_bytes() })
+            }
+            None => Err(SendError { kind: SendErrorKind::Invalid, ..error }),
         };
         self.result.get_or_insert(result);
         self.send("QUIT", Stage::Quit);

@@ -380,6 +380,9 @@ fn recipients(
 
 /// Ends an attempt with the result of its session, and stores who still needs the mail.
 fn conclude(context: &AttemptContext<'_>, response: &HttpResponse) -> NextAction {
+    if response.status == smtp::TOO_LARGE {
+        return fail(String::from_utf8_lossy(&response.body)).into();
+    }
     let values = |header: &'static str| {
         response.headers.iter().filter(move |(name, _)| name == header).map(|(_, value)| &**value)
     };
@@ -521,9 +524,8 @@ impl Service for EmailConfig {
         id.literal(&[&self.auth_username]);
     }
 
-    /// RFC 1870 refuses a message above the server's maximum size with 552.
     fn has_size_code(&self, response: &HttpResponse) -> bool {
-        response.status == 552
+        response.status == smtp::TOO_LARGE
     }
 
     fn is_final(&self, _response: &HttpResponse) -> bool {

@@ -454,6 +454,15 @@ fn unexpected_challenges_and_auth_failures_end_the_session() {
 }
 
 #[test]
+fn a_message_that_is_too_large_has_a_status_of_its_own() {
+    let script = ["220 x\r\n", "250 x\r\n", "250 x\r\n", "250 x\r\n", "354 x\r\n", "552 big\r\n"];
+    let mail = Mail { to: ["c@d".into()].into(), ..mail() };
+    let (_, result) = run_session(Session::new(settings(Security::None, None), mail), &script);
+    let response = result.expect("the server has replied");
+    assert_eq!((response.status, &*response.body), (TOO_LARGE, &b"delivery failure: 552 big"[..]));
+}
+
+#[test]
 fn echoed_credentials_are_redacted() {
     let blob = STANDARD.encode(format!("\0user\0{PASSWORD}"));
     let script = format!("535 {PASSWORD} {} {blob}\r\n", STANDARD.encode(PASSWORD));
