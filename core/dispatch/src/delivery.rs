@@ -42,7 +42,7 @@ pub use self::{
     state::IntentWrite,
 };
 pub use self::{
-    effect::{Attempted, Effect, End, Finished, HealthEffect, Ids, StepDone, StepWork},
+    effect::{Attempted, Effect, End, Finished, HealthEffect, Ids, Objection, StepDone, StepWork},
     plan::{Basis, Hashes, Plan, Role},
 };
 
@@ -459,10 +459,14 @@ impl Deliveries {
             matches!(error.kind, SendErrorKind::Timeout | SendErrorKind::Canceled)
         };
         delivery.is_unconfirmed |= result.as_ref().is_err_and(has_no_response);
-        delivery.is_too_large = delivery.plan.role == Role::OldSummary
-            && result
-                .as_ref()
-                .is_ok_and(|response| delivery.plan.integration.kind.is_too_large(response));
+        if delivery.plan.role == Role::OldSummary {
+            let kind = &delivery.plan.integration.kind;
+            delivery.objection = match &result {
+                Ok(response) if response.status == 401 => Some(Objection::Credentials),
+                Ok(response) if kind.is_too_large(response) => Some(Objection::Size),
+                Ok(_) | Err(_) => None,
+            };
+        }
         delivery.is_unreachable = match &result {
             Ok(response) => matches!(response.status, 502..=504),
             Err(error) => error.kind == SendErrorKind::Connection,

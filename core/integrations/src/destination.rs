@@ -130,6 +130,8 @@ pub struct Identity<'a> {
     render: Option<Render<'a>>,
     hash: u64,
     extent: Extent,
+    /// Whether a setting so far has a template action.
+    has_template: bool,
 }
 
 /// How much of a setting an [`Identity`] covers.
@@ -162,6 +164,7 @@ impl<'a> Identity<'a> {
             render: None,
             hash: xxh64_seeded(kind.as_bytes(), 0),
             extent: Extent::WithoutPasswords,
+            has_template: false,
         }
     }
 
@@ -203,6 +206,7 @@ impl<'a> Identity<'a> {
 
     /// Renders a template without adding it.
     pub(super) fn text(&mut self, template: &str) -> String {
+        self.has_template |= template.contains("{{");
         self.render.as_mut().map_or_else(|| template.into(), |render| render.text(template))
     }
 

@@ -228,7 +228,9 @@ impl<'a> Render<'a> {
     ) -> String {
         let uses_references = self.uses_references;
         self.apply(field, text, &|data| {
-            let message = fallback(data, Some((field, "empty result")), form, uses_references);
+            // A template that was written for one group has not failed on a summary of old pages.
+            let failure = data.past_period.is_none().then_some((field, "empty result"));
+            let message = fallback(data, failure, form, uses_references);
             (message, "sent the fallback message".into())
         })
     }

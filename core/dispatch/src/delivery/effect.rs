@@ -182,14 +182,23 @@ pub struct Finished {
     pub attempts: u32,
     /// Whether a request was aborted without a response, so that the service may have accepted it.
     pub is_unsure: bool,
-    /// Whether the last response to a summary of old pages has said that it is too large.
-    pub is_too_large: bool,
+    /// What the last response to a summary of old pages has objected to, if it has said that.
+    pub objection: Option<Objection>,
     /// What a failure says about the integration.
     pub health_effect: HealthEffect,
     /// The integration's data for the group's next notification; `None` keeps the stored data.
     pub store: Option<BTreeMap<String, nflog::Value>>,
     /// The time from the first attempt to the end.
     pub took: Duration,
+}
+
+/// Why a service has not accepted a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Objection {
+    /// The message is too large.
+    Size,
+    /// The credentials are not valid, which says nothing about the message.
+    Credentials,
 }
 
 /// What a failed delivery says about the health of its integration.

@@ -13,7 +13,7 @@ use campana_model::nflog;
 
 use super::{
     Plan,
-    effect::{Attempted, End, Finished, HealthEffect, StepDone},
+    effect::{Attempted, End, Finished, HealthEffect, Objection, StepDone},
 };
 
 /// Minimum timeout of a flush's notifications, regardless of `group_interval`. Alertmanager's
@@ -88,8 +88,8 @@ pub(super) struct Delivery {
     pub(super) is_unreachable: bool,
     /// Whether a request was aborted without a response.
     pub(super) is_unconfirmed: bool,
-    /// See [`Finished::is_too_large`].
-    pub(super) is_too_large: bool,
+    /// See [`Finished::objection`].
+    pub(super) objection: Option<Objection>,
     /// The integration's data for the group's next notification.
     pub(super) store: Option<BTreeMap<String, nflog::Value>>,
     /// The account for which the attempt has waited, and when it stops waiting.
@@ -120,7 +120,7 @@ impl Delivery {
             is_new: true,
             is_unreachable: false,
             is_unconfirmed: false,
-            is_too_large: false,
+            objection: None,
             store: None,
             first_began: None,
             last_error: None,
@@ -203,7 +203,7 @@ impl Delivery {
             attempts: self.attempts,
             took: self.first_began.map_or(Duration::ZERO, |began| now.since(began)),
             is_unsure: self.is_unconfirmed,
-            is_too_large: self.is_too_large,
+            objection: self.objection,
             health_effect: HealthEffect::Counts,
             store: self.store,
             plan: self.plan,

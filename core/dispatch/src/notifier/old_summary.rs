@@ -36,7 +36,7 @@ use super::{
 };
 use crate::{
     context::Context,
-    delivery::{Basis, End, Failure, Finished, Hashes, HealthEffect, Plan, Role},
+    delivery::{Basis, End, Failure, Finished, Hashes, HealthEffect, Objection, Plan, Role},
     notification_log::{OldPage, Stage, old_pages_key},
     submission::side_plan,
 };
@@ -297,6 +297,10 @@ impl Notifier {
         let End::Failed { error, cause, is_final } = &finished.end else {
             return HealthEffect::Counts;
         };
+        // A revoked token must not hide behind the pages that happen to wait.
+        if finished.objection == Some(Objection::Credentials) {
+            return HealthEffect::Counts;
+        }
         let is_refusal = *is_final && !matches!(cause, Cause::ConfigError | Cause::FileReadError);
         let accepted_at = self.old_summaries.queue(&finished.plan.log_key).accepted_at();
         let is_singled_out =

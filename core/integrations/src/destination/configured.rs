@@ -20,6 +20,8 @@ pub struct Destination {
     pub recipients: Arc<[String]>,
     /// Distinguishes integrations with the same places, by their queries, tokens and accounts.
     pub fingerprint: u64,
+    /// Whether a template selects a part of it, so that it can differ between groups and receivers.
+    pub is_templated: bool,
 }
 
 impl Destination {
@@ -50,7 +52,12 @@ impl Destination {
         id.credentials(&http);
         let is_call = kind.follower().is_some_and(|phone| !phone.called_numbers().is_empty());
         id.hash ^= u64::from(is_call) << 1 | u64::from(kind.send_resolved());
-        Self { places: places.into(), recipients: recipients.into(), fingerprint: id.digest() }
+        Self {
+            places: places.into(),
+            recipients: recipients.into(),
+            fingerprint: id.digest(),
+            is_templated: id.has_template,
+        }
     }
 }
 

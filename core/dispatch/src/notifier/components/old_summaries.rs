@@ -20,7 +20,7 @@ use campana_base::{
 use campana_model::nflog::Key;
 
 use crate::{
-    delivery::{End, FailureScope, Finished, HealthEffect},
+    delivery::{End, FailureScope, Finished, HealthEffect, Objection},
     notification_log::OldPage,
     notifier::facts::{
         audience::IntegrationData,
@@ -225,13 +225,13 @@ impl OldSummaries {
             End::Failed { is_final, .. } => {
                 // Only a verdict on the message splits it. To halve it after every error would turn
                 // the first seconds after an outage into dozens of pages.
-                schedule.was_too_large |= finished.is_too_large;
-                let is_refused = finished.is_too_large
-                    || if is_final {
-                        schedule.has_worked
-                    } else {
-                        schedule.is_singled_out(batch.failure)
-                    };
+                schedule.was_too_large |= finished.objection == Some(Objection::Size);
+                let is_refused = match finished.objection {
+                    Some(Objection::Size) => true,
+                    Some(Objection::Credentials) => false,
+                    None if is_final => schedule.has_worked,
+                    None => schedule.is_singled_out(batch.failure),
+                };
                 match &batch.pages[..] {
                     [_, _, ..] if is_refused => {
                         schedule.pages_max = batch.pages.len().div_ceil(2);

@@ -13,7 +13,7 @@ use campana_model::{nflog::Key, route::Route};
 
 use super::{
     due,
-    reached::{Firing, destination, has_intervals},
+    reached::{Firing, destination, has_intervals, is_templated},
 };
 use crate::{
     context::Context,
@@ -197,8 +197,8 @@ impl<'c> HeldPage<'_, 'c> {
         let other_count = holders.len();
         heirs.sort_by_key(Heir::can_be_muted);
         for heir in heirs {
-            // In the groups of the page's own integration, templates can select different channels.
-            // So a page that only follows its group ends for nothing that another group has.
+            // An integration on two routes gets an alert twice. So a page that only follows its
+            // group ends for nothing that another group has.
             let is_regrouped = is_same_integration(&heir.key, self.key);
             let has_got = if is_regrouped {
                 self.firing.has_reached_group(cx, &heir.key)
@@ -209,7 +209,9 @@ impl<'c> HeldPage<'_, 'c> {
             // A page at a night pager must not replace one that the same pager would get by day.
             let replaces_it = |holder: &Heir<'_>| {
                 let fingerprint = |key| destination(cx, key).map(|own| own.fingerprint);
-                let is_same = !is_regrouped && fingerprint(&holder.key) == fingerprint(&heir.key);
+                let is_same = !is_regrouped
+                    && !is_templated(cx, &heir.key)
+                    && fingerprint(&holder.key) == fingerprint(&heir.key);
                 holder.key == heir.key || (is_same && !holder.can_be_muted())
             };
             let has_page = self.firing.has_page(cx, &heir.key) || holders.iter().any(replaces_it);

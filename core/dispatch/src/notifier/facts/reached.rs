@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | Settings | The integration's destination, account and tokens | Another receiver name |
 //! | Place | One destination or recipient of a receiver | Another token or query |
-//! | Group | The settings in one group, for which templates can select a channel | A new position |
+//! | Group | The settings in one group of one receiver, for templated channels | A new position |
 //! | Team | An `on_call` receiver, one of whose people has got the firing | A handoff |
 
 use alloc::{sync::Arc, vec::Vec};
@@ -112,10 +112,12 @@ impl<'a> Firing<'a> {
         let groups = Vec::from_iter(with_page.map(|(_, key)| key.group_key.clone()));
         for (route, key) in &keys {
             self.search(cx, key, groups.contains(&key.group_key));
-            // The alert has flapped between two flushes, so its new firing was no news there. In
-            // the entry of a step or of a route with time intervals, the alert can be a leftover.
-            let is_always_notified = route.receiver == key.receiver && !has_intervals(route);
-            if is_always_notified
+            // An entry that is older than the start counts too: the alert has flapped between two
+            // flushes, or its sender gives no start. But it can be left over from an earlier firing
+            // if a time interval has held the resolution, or at a step that gets no resolutions.
+            let is_current = !has_intervals(route)
+                && (route.receiver == key.receiver || cx.state.config.sends_resolved(key));
+            if is_current
                 && cx.log.delivered_at(key, self.hash).is_some()
                 && !self.has_page(cx, key)
                 && cx.lost_messages(key, self.hash).next().is_none()
@@ -151,7 +153,17 @@ impl<'a> Firing<'a> {
 
     /// Returns whether the destination of a key has got the watched firing, in any group.
     pub(crate) fn has_reached_destination(&self, cx: &Context<'_>, key: &Key) -> bool {
-        let has_place = |place: &u64| self.has_mark(cx, place_mark(key, *place));
+        // The same settings can mean `#log` in one group, and `#db` in another.
+        if is_templated(cx, key) {
+            return self.has_reached_group(cx, key);
+        }
+        // Two robots of one receiver can differ only in their tokens. One must not count for both.
+        let is_sole = |place: &u64| {
+            let receiver = cx.state.config.receiver(&key.receiver).into_iter();
+            let all = receiver.flat_map(|receiver| &receiver.integrations);
+            all.filter(|own| own.destination.places.contains(place)).count() == 1
+        };
+        let has_place = |place: &u64| is_sole(place) && self.has_mark(cx, place_mark(key, *place));
         destination(cx, key).is_some_and(|own| {
             self.has_mark(cx, own.fingerprint) || own.places.iter().all(has_place)
         })
@@ -233,6 +245,11 @@ pub(crate) fn destination<'a>(cx: &'a Context<'_>, key: &Key) -> Option<&'a Inte
     cx.log.known_config()?.outline.integration(key)
 }
 
+/// Returns whether a template selects the destination of a key.
+pub(crate) fn is_templated(cx: &Context<'_>, key: &Key) -> bool {
+    cx.state.config.integration(key).is_some_and(|own| own.destination.is_templated)
+}
+
 /// Returns when an alert was last known to fire, if the entry of a key shows that every recipient
 /// has got it.
 fn delivered_at(cx: &Context<'_>, key: &Key, hash: u64) -> Option<Timestamp> {
@@ -267,7 +284,7 @@ fn place_mark(key: &Key, place: u64) -> u64 {
 }
 
 fn group_mark(key: &Key, integration: &IntegrationOutline) -> u64 {
-    xxh64_seeded(key.group_key.as_bytes(), integration.fingerprint)
+    xxh64_seeded(key.group_key.as_bytes(), place_mark(key, integration.fingerprint))
 }
 
 fn team_mark(on_call: &str) -> u64 {

@@ -242,19 +242,20 @@ fn a_page_that_only_a_new_key_has_caused_ends_with_its_alert() {
     }
 }
 
+/// Returns a configuration in which the receiver `duty` pages Ann, and Bob from second 200 on.
+fn with_team(test: &Test, routes: &[&str]) -> String {
+    let from = &test.fleet.stamp(test.began, 200.0 - DAY)[..19];
+    let team = format!(
+        "people: [{{name: ann, via: {{push: ann}}}}, {{name: bob, via: {{push: bob}}}}]\n\
+         schedules: [{{name: db, location: UTC, fallback: new, \
+         rotations: [{{from: '{from}', every: 1d, people: [ann, bob]}}]}}]\n\
+         receivers: [{{name: duty, on_call: {{schedule: db, via: push}}}}]"
+    );
+    extended(&format!("{}- {{name: duty}}\n", routed(routes)), &team)
+}
+
 #[test]
 fn a_team_that_has_got_the_alert_counts_with_all_its_people() {
-    let with_team = |test: &Test, routes: &[&str]| {
-        // Ann hands over to Bob at second 200.
-        let from = &test.fleet.stamp(test.began, 200.0 - DAY)[..19];
-        let team = format!(
-            "people: [{{name: ann, via: {{push: ann}}}}, {{name: bob, via: {{push: bob}}}}]\n\
-             schedules: [{{name: db, location: UTC, fallback: new, \
-             rotations: [{{from: '{from}', every: 1d, people: [ann, bob]}}]}}]\n\
-             receivers: [{{name: duty, on_call: {{schedule: db, via: push}}}}]"
-        );
-        extended(&format!("{}- {{name: duty}}\n", routed(routes)), &team)
-    };
     for (members, at, _) in CASES {
         for (ann_status, for_bob) in [(200, &NOTHING[..]), (503, &PAGE[..])] {
             let mut test = Test::new(members, &routed(&["chat"]), &SLOW_GOSSIP);
@@ -267,6 +268,39 @@ fn a_team_that_has_got_the_alert_counts_with_all_its_people() {
             assert_eq!(test.alerts("bob"), for_bob, "{members} at {at}, {ann_status}");
         }
     }
+}
+
+#[test]
+fn a_person_who_has_got_the_alert_does_not_get_it_back_from_a_dead_successor() {
+    let mut test = Test::new(1, &routed(&["chat"]), &[]);
+    test.set("bob", Behaviour::responds(503));
+    test.reload_at(0.0, &with_team(&test, &["duty"]));
+    // Without a start, the log's times cannot show that Ann has got this very firing.
+    test.post_without_start(0, HOUR);
+    test.until(400.0);
+    test.post_without_start(0, 400.0);
+    test.until(DAY + 2.0 * HOUR);
+    assert_eq!(test.alerts("ann"), PAGE);
+}
+
+#[test]
+fn a_corrected_url_gets_its_page_although_a_sibling_differs_only_in_its_token() {
+    let with = |url: &str| {
+        let hooks = format!("[{{url: 'http://chat/?token=a'}}, {{url: 'http://{url}/?token=b'}}]");
+        routed(&["chat"]).replace("[{url: 'http://chat/'}]", &hooks)
+    };
+    assert_edit(&with("dead"), &with("chat"), &[], [&[PAGE, PAGE].concat(), &NOTHING, &NOTHING]);
+}
+
+#[test]
+fn a_channel_that_a_template_selects_does_not_count_for_another() {
+    let with = |name: &str| {
+        let routes = ["chat", "dead"]
+            .map(|host| format!("{name}, matchers: [x!={host}], labels: {{host: {host}}}"));
+        let hook = "webhook_configs: [{url: 'http://{{ .RouteLabels.host }}/'}]";
+        format!("{}- {{name: {name}, {hook}}}\n", routed(&[&routes[0], &routes[1]]))
+    };
+    assert_edit(&with("any"), &with("all"), &[], [&PAGE, &PAGE, &NOTHING]);
 }
 
 /// Plays a time interval that mutes the routes with `HOURS` from the time [`OLD`] on for two hours.

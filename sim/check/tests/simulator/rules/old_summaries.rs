@@ -135,8 +135,8 @@ fn a_refused_old_page_is_listed_and_tried_but_its_receiver_works() {
 }
 
 #[test]
-fn an_old_page_counts_if_its_error_is_temporary_or_nothing_else_was_accepted() {
-    for (status, has_other) in [(404, false), (500, true)] {
+fn an_old_page_counts_if_its_error_is_not_about_it_or_nothing_else_was_accepted() {
+    for (status, has_other) in [(404, false), (401, true), (500, true)] {
         let mut test = refused(1, status);
         if has_other {
             test.post_at(HOUR, "Other/a", HOUR, HOUR + 5.0);
