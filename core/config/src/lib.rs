@@ -34,6 +34,7 @@ mod location;
 pub mod outline;
 pub mod raw;
 mod reader_view;
+pub mod recipients;
 pub mod recorded;
 mod replies;
 pub(crate) mod resolve;
@@ -194,14 +195,6 @@ impl Config {
         let name = name.rsplit('/').next().unwrap_or_default();
         let (main, extensions) = (self.original.as_bytes(), self.extensions.original.as_bytes());
         String::from_utf8_lossy(&join_extensions(main, name, extensions)).into()
-    }
-
-    /// Returns whether a route's groups can notify a receiver: as their own, by a step, or as the
-    /// channel of a person.
-    #[inline]
-    #[doc(hidden)]
-    pub fn can_notify(&self, route: &route::Route, receiver: &str) -> bool {
-        self.extensions.steps.can_notify(&route.receiver, receiver)
     }
 
     /// Returns the function that says when steps are due.

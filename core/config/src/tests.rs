@@ -2,8 +2,8 @@ use campana_integrations::Kind;
 
 use super::{source::CONFIG_BYTES_MAX, *};
 
-const ORIGIN: Origin<'_> = Origin { file: "f.yml", directory: "/etc/am" };
-const RULES: LoadOptions =
+pub(crate) const ORIGIN: Origin<'_> = Origin { file: "f.yml", directory: "/etc/am" };
+pub(crate) const RULES: LoadOptions =
     LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
 
 fn error(text: &str) -> String {

@@ -6,12 +6,13 @@ use campana_base::{
     id::{AlertId, GroupId},
     time::Timestamp,
 };
+use campana_config::recipients::When;
 use campana_gossip::Cluster;
 use campana_model::{
     alert::Alert,
     group::Group,
     health::HealthTracker,
-    nflog::{Key, hashes::sorted},
+    nflog::{Key, KeyKind, hashes::sorted},
     on_call::{
         OnCallStore,
         escalation::{DueStep, Recipient, Schedule},
@@ -119,39 +120,39 @@ impl Context<'_> {
         twins.filter(|twin| state.config.muted_by(twin, state.now.wall).is_empty()).collect()
     }
 
-    /// Returns whether a route notifies a receiver now: as its own, by a step, as one of the
-    /// `responders` of its alerts, or as the channel of a person on call.
-    pub(super) fn notifies(
-        &self,
-        route: &Route,
-        responders: &[Arc<str>],
-        receiver: &Arc<str>,
-    ) -> bool {
-        let source = &route.receiver;
-        source == receiver
-            || responders.contains(receiver)
-            || self.state.config.extensions().steps.named(source).contains(receiver)
-            || !self
-                .schedule()
-                .with(responders)
-                .recipient(Some(source), receiver, None)
-                .duties
-                .is_empty()
+    /// Returns a time for questions about recipients.
+    #[inline]
+    pub(super) fn at(&self, time: Timestamp) -> When<'_> {
+        When::At(self.schedule().roster(), time)
+    }
+
+    /// As [`at`](Self::at), for the time of the call.
+    #[inline]
+    pub(super) fn now(&self) -> When<'_> {
+        self.at(self.state.now.wall)
+    }
+
+    /// Returns whether the pages of one receiver can go on to another now, or it is the same.
+    pub(super) fn leads_to(&self, from: &Arc<str>, to: &str) -> bool {
+        self.state.config.recipients_behind(from, self.now()).any(|found| **found.name == *to)
     }
 
     /// Returns whether a group must leave a receiver's pages alone, because they are a twin's.
     #[inline]
     pub fn is_left_to_twin(&self, id: GroupId, receiver: &Arc<str>) -> bool {
         let twins = self.twins(id);
-        let responders = if twins.is_empty() { Vec::new() } else { self.responders(id) };
-        if !twins.iter().any(|twin| self.notifies(twin, &responders, receiver)) {
+        if twins.is_empty() {
             return false;
         }
-        let Some(group) = self.state.groups.get(id) else { return false };
-        let config = self.state.config;
+        let (config, responders) = (self.state.config, self.responders(id));
+        let is_notified_by = |routes: &[&Route]| {
+            let recipients = config.recipients(routes.iter().copied());
+            recipients.with_responders(&responders).notifies(receiver, self.now())
+        };
+        let group = self.state.groups.get(id).expect("only a group has twins");
         let own = config.tree.route(group.route);
-        !self.notifies(own, &responders, receiver)
-            || !config.muted_by(own, self.state.now.wall).is_empty()
+        is_notified_by(&twins)
+            && (!is_notified_by(&[own]) || !config.muted_by(own, self.state.now.wall).is_empty())
     }
 
     /// Returns the resolved alerts that are pending, or whose resolution has failed, for a receiver
@@ -197,9 +198,18 @@ impl Context<'_> {
     #[inline]
     pub(super) fn can_notify(&self, id: GroupId, group: &Group, receiver: &str) -> bool {
         let config = self.state.config;
-        let leads_there = |from: &Arc<str>| config.extensions().schedules.leads_to(from, receiver);
-        config.can_notify(config.tree.route(group.route), receiver)
-            || self.responders(id).iter().any(leads_there)
+        let recipients = config.recipients([config.tree.route(group.route)]);
+        recipients.with_responders(&self.responders(id)).can_notify(receiver)
+    }
+
+    /// As [`can_notify`](Self::can_notify), for some alerts in the group of a key, which need not
+    /// exist any more. A digest has the alerts of any route.
+    pub(super) fn can_notify_for(&self, key: &Key, hashes: &[u64], receiver: &str) -> bool {
+        let config = self.state.config;
+        let responders = self.records.responders().receivers(hashes.iter().copied());
+        let recipients = config.recipients(config.tree.routes_of(&key.group_key));
+        key.kind() == KeyKind::Digest
+            || recipients.with_responders(&responders).can_notify(receiver)
     }
 
     /// Returns whether the responders of some alerts can notify a receiver.

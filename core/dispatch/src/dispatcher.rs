@@ -16,9 +16,9 @@ use campana_base::{
 use campana_config::{Config, Receiver};
 use campana_integrations::{Notification, route_labels};
 use campana_labels::Labels;
+use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::{self, Mark, firing::End},
-    digest_key::is_digest,
     group::{FlushInProgress, Group},
     nflog::hashes::{has, sorted},
     route::Route,
@@ -404,7 +404,7 @@ impl Dispatcher {
         self.peer_expiries.sweep(|id| table.get(&id.0).is_some());
         self.retries.sweep(|key| {
             state.config().integration(key).is_some()
-                && (state.groups().has_key(&key.group_key) || is_digest(&key.group_key))
+                && (state.groups().has_key(&key.group_key) || key.kind() == KeyKind::Digest)
         });
     }
 

@@ -37,19 +37,18 @@ pub use self::{
     inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration},
     known_config::KnownConfig,
     ledger::Cause,
-    old_pages::{
-        OLD_PAGES_BYTES_MAX, OLD_PAGES_MAX, OldPage, OldPages, Origin, Stage, old_pages_key,
-        page_id,
-    },
+    old_pages::{OLD_PAGES_BYTES_MAX, OLD_PAGES_MAX, OldPage, OldPages, Origin, Stage, page_id},
     positions::Mover,
     reached::Reached,
     relocate::{Inheritance, MovedPending},
     returned::ReturnedEntries,
 };
 
+use alloc::collections::BTreeSet;
 use campana_base::{cow_slab::Sorted, id::DeliveryId, time::Timestamp};
 use campana_config::Config;
 use campana_integrations::{Destination, NotificationAlert};
+use campana_model::nflog::IntegrationSlot;
 use campana_model::{
     alert::{
         self,
@@ -102,7 +101,7 @@ pub struct NotificationLog {
     reached: Reached,
     /// The positions that have another destination since the last reload or start, until their
     /// pages have been checked.
-    new_destinations: Vec<(Arc<str>, Arc<str>, u32)>,
+    new_destinations: BTreeSet<IntegrationSlot>,
     retention: Duration,
     changes: VecDeque<(Key, Change)>,
     swept_until: Timestamp,
@@ -217,7 +216,7 @@ impl NotificationLog {
             ledger: Ledger::default(),
             old_pages: OldPages::default(),
             reached: Reached::default(),
-            new_destinations: Vec::new(),
+            new_destinations: BTreeSet::new(),
             retention,
             changes: VecDeque::new(),
             swept_until: Timestamp::ZERO,

@@ -285,7 +285,8 @@ impl Notifier {
         let now = cx.state.now;
         self.phones.sweep(now, &self.deliveries);
         self.summaries.sweep(now.instant);
-        self.old_summaries.sweep(|key| cx.state.config.integration(key).is_some());
+        self.old_summaries
+            .sweep(|slot| cx.state.config.integration(&slot.old_pages_key()).is_some());
         self.limits.sweep(cx);
         self.open.retain_failed(|key| cx.state.config.receiver(&key.receiver).is_some());
         self.leases.sweep(now.instant, |key| {
@@ -415,5 +416,10 @@ impl Notifier {
     /// Returns the head start of the members before this one.
     fn lead(&self, cx: &Context<'_>) -> Duration {
         self.position(cx).lead(cx.state.now.instant)
+    }
+
+    /// Returns whether no member has a head start, as on a single server.
+    fn is_first_member(&self, cx: &Context<'_>) -> bool {
+        self.lead(cx).is_zero()
     }
 }

@@ -33,6 +33,57 @@ pub struct Key {
     pub index: u32,
 }
 
+/// The group key of the summaries of notifications above a limit.
+#[doc(hidden)]
+pub const SUMMARY_KEY: &str = "{}/limit:{}";
+
+/// The group key under which an integration logs its summaries of old pages.
+#[doc(hidden)]
+pub const OLD_PAGES_KEY: &str = "{}/old_pages:{}";
+
+/// The prefix of the group keys of digests.
+#[doc(hidden)]
+pub const DIGEST_PREFIX: &str = "{}/on_failure:";
+
+/// What a [`Key`] belongs to. All but a group have group keys that no route can have.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyKind {
+    /// A group of a route.
+    Group,
+    /// The alerts that a fallback receiver gets in place of another receiver.
+    Digest,
+    /// An integration's summaries of the notifications above its limit.
+    Summary,
+    /// An integration's summaries of old pages.
+    OldPages,
+    /// No notification, but other state that is stored or gossiped in the form of a log entry.
+    Record,
+}
+
+impl KeyKind {
+    /// Returns the kind of the keys that have a group key.
+    #[inline]
+    pub fn of(group_key: &str) -> Self {
+        match group_key {
+            SUMMARY_KEY => Self::Summary,
+            OLD_PAGES_KEY => Self::OldPages,
+            _ if group_key.starts_with(DIGEST_PREFIX) => Self::Digest,
+            _ if group_key.starts_with("campana/") => Self::Record,
+            _ => Self::Group,
+        }
+    }
+}
+
+impl Key {
+    /// Returns what the key belongs to.
+    #[doc(hidden)]
+    #[inline]
+    pub fn kind(&self) -> KeyKind {
+        KeyKind::of(&self.group_key)
+    }
+}
+
 /// `<group key>:<receiver>/<integration>/<index>`, the form peers and files use.
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -8,6 +8,7 @@ pub mod codec;
 pub mod dedup;
 pub mod group_key;
 pub mod hashes;
+mod integration_slot;
 pub mod intent;
 pub mod log;
 pub mod notified;
@@ -15,11 +16,13 @@ mod pending;
 pub mod reconcile;
 pub mod wire;
 
-pub use self::pending::FollowUp;
+pub use campana_labels::nflog::KeyKind;
+
 pub use self::{
     dedup::{Decision, Reason, SkipReason},
+    integration_slot::IntegrationSlot,
     intent::Intent,
     log::{Entry, Key, Log, Value},
     notified::Notified,
-    pending::Pending,
+    pending::{FollowUp, Pending},
 };

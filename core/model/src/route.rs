@@ -197,7 +197,7 @@ impl Tree {
     }
 
     /// Returns the routes whose groups could have a key.
-    pub fn routes_of<'a>(&'a self, group_key: &'a str) -> impl Iterator<Item = &'a Route> {
+    pub fn routes_of<'a>(&'a self, group_key: &'a str) -> impl Iterator<Item = &'a Route> + Clone {
         // Matchers and labels can contain the separator too.
         group_key.match_indices(":{").flat_map(move |(end, _)| {
             let key = &group_key[..end];

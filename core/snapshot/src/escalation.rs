@@ -6,6 +6,7 @@ use campana_base::{
     id::{AlertId, RouteId},
     time::Timestamp,
 };
+use campana_config::recipients::{Path, Recipient, When};
 use campana_model::{
     alert::{Entry, firing},
     group::Group,
@@ -156,14 +157,21 @@ impl View {
     /// Returns the receivers of a group, without the channels of the people who were not notified
     /// and are not on call.
     pub fn group_receivers(&self, group: &Group, now: Timestamp) -> Vec<&Arc<str>> {
-        let source = &self.config.tree.route(group.route).receiver;
-        let steps = &self.config.extensions().steps;
-        let mut all: Vec<_> = [source].into_iter().chain(steps.named(source)).collect();
-        if let Some(steps) = steps.get(source).filter(|it| !it.reach.is_empty()) {
-            let selected = all.iter().flat_map(|it| self.roster().selected(it, now));
-            let known = selected.chain(self.nflog.keys_of(&group.key).map(|it| &it.receiver));
-            let channels: BTreeSet<_> = known.filter_map(|it| steps.selectable(it)).collect();
-            all.extend(channels);
+        let route = self.config.tree.route(group.route);
+        let current = self.config.recipients([route]).list(When::At(self.roster(), now));
+        let (mut all, mut selected) = (Vec::new(), Vec::new());
+        for Recipient { name, path, .. } in current {
+            match path {
+                Path::Own | Path::Step => all.push(name),
+                Path::OnCall => selected.push(name),
+                Path::Responder | Path::Fallback => {}
+            }
+        }
+        let steps = self.config.extensions().steps.get(&route.receiver);
+        if let Some(steps) = steps.filter(|steps| !steps.reach.is_empty()) {
+            let notified = self.nflog.keys_of(&group.key).map(|key| &key.receiver);
+            let channels = notified.chain(selected).filter_map(|name| steps.selectable(name));
+            all.extend(BTreeSet::from_iter(channels));
         }
         for receiver in self.group_responders(group, now) {
             if !all.contains(&receiver) {

@@ -81,7 +81,7 @@ pub fn explain(
                 let receivers = view.group_receivers(group, now);
                 // The forecast includes the people whose shift is still to begin.
                 let later = forecast.iter().flat_map(|it| &it.first).map(|it| &it.receiver);
-                let later = later.filter(|it| view.config.can_notify(route, it));
+                let later = later.filter(|name| view.config.recipients([route]).can_notify(name));
                 let due = receivers.iter().copied().chain(later).filter_map(|receiver| {
                     view.next_notification(&why, (group, receiver), forecast)
                 });

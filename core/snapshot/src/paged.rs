@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use campana_base::cow_slab::Sorted;
 use campana_config::Config;
+use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::{Entry, firing},
     digest_key,
@@ -53,7 +54,7 @@ impl Pages<'_> {
             self.log.keys_of(&group_key).chain(pending).any(has_alert)
         });
         let first_digest = digest_key::first_key();
-        let is_digest = |key: &&Key| digest_key::is_digest(&key.group_key);
+        let is_digest = |key: &&Key| key.kind() == KeyKind::Digest;
         let pending = self.pending.iter_from(&first_digest).map(|(key, _)| key);
         let logged = self.log.keys_from(&first_digest).take_while(is_digest);
         in_group || logged.chain(pending.take_while(is_digest)).any(has_alert)

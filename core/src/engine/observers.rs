@@ -33,9 +33,9 @@ use campana_integrations::{
     Integration,
     attempt::{AttemptWarnings, FallbackReport},
 };
+use campana_model::nflog::KeyKind;
 use campana_model::{
     decision_log::{DecisionKind, DecisionLog, Record},
-    digest_key::is_digest,
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
     nflog::{self, SkipReason},
@@ -648,7 +648,8 @@ impl Observers {
                         .iter()
                         .map(|integration| slot(&receiver.name, integration))
                 });
-                let exists = |key: &str| cx.groups.has_key(key) || is_digest(key);
+                let exists =
+                    |key: &str| cx.groups.has_key(key) || KeyKind::of(key) == KeyKind::Digest;
                 self.health.configure(slots, exists);
                 None
             }

@@ -11,10 +11,10 @@ use campana_base::{
     time::{Now, Stamp, Timestamp},
 };
 use campana_config::settings::Settings;
+use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::{Alert, AlertBatch},
     decision_log::IntegrationId,
-    digest_key::is_digest,
     group::Group,
     silence::{self, Draft},
 };
@@ -80,7 +80,7 @@ impl Metered {
         let (mut sent, steps) =
             (core::mem::take(&mut self.receivers.told), core::mem::take(&mut self.steps));
         // A fallback's digest spans groups that the fork lacks, whose alerts would look resolved.
-        sent.retain(|it| !is_digest(&it.group_key));
+        sent.retain(|notification| KeyKind::of(&notification.group_key) != KeyKind::Digest);
         for it in sent.iter_mut().filter(|it| it.firing > 0 && !steps.is_empty()) {
             if steps.contains(&(it.at, it.receiver.clone(), it.group_key.clone())) {
                 it.reason = STEP_REASON.into();

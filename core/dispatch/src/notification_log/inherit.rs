@@ -18,9 +18,9 @@ use campana_base::{
 };
 use campana_config::{Config, Receiver};
 use campana_labels::Labels;
+use campana_model::nflog::KeyKind;
 use campana_model::{
-    alert,
-    digest_key::{self, is_digest},
+    alert, digest_key,
     nflog::{Key, Log, Notified, group_key, hashes::has, log},
     route::{Route, Tree},
 };
@@ -163,8 +163,8 @@ impl NotificationLog {
         key: &Key,
     ) -> Vec<&'a Route> {
         let config = state.config;
-        let mut own =
-            Vec::from_iter(routes.clone().filter(|route| config.can_notify(route, &key.receiver)));
+        let is_own = |route: &&Route| config.recipients([*route]).can_notify(&key.receiver);
+        let mut own = Vec::from_iter(routes.clone().filter(is_own));
         if self.responders.can_notify(&config.extensions().schedules, [hash], &key.receiver) {
             let kept = routes.find(|route| group_key_of(route, labels) == key.group_key);
             let added = kept.unwrap_or_else(|| config.responder_route(labels, state.now.wall));
@@ -247,7 +247,7 @@ impl NotificationLog {
     pub(crate) fn digest_keys(&self) -> BTreeSet<&Key> {
         let first = digest_key::first_key();
         let pending = self.ledger.pending().iter_from(&first).map(|(key, _)| key);
-        let is_own = |key: &&Key| is_digest(&key.group_key);
+        let is_own = |key: &&Key| key.kind() == KeyKind::Digest;
         self.entries
             .keys_from(&first)
             .take_while(is_own)
@@ -441,7 +441,7 @@ impl NotificationLog {
     pub fn adopt_regrouped(&mut self, state: &StateRef<'_>, groups: &EntryGroups) -> Vec<AlertId> {
         let mut open: BTreeMap<u64, Vec<(&Key, Timestamp)>> = BTreeMap::new();
         let left =
-            groups.without_group(&self.entries).filter(|(key, _)| !is_digest(&key.group_key));
+            groups.without_group(&self.entries).filter(|(key, _)| key.kind() != KeyKind::Digest);
         for (key, entry) in left {
             for hash in entry.open() {
                 open.entry(hash).or_default().push((key, entry.timestamp));

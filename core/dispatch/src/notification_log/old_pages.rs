@@ -15,10 +15,9 @@ use campana_base::{
 };
 use campana_integrations::NotificationAlert;
 use campana_labels::{Labels, Severity};
-use campana_model::{
-    digest_key::OLD_PAGES_KEY,
-    nflog::{Entry, Key},
-};
+use campana_model::nflog::IntegrationSlot;
+use campana_model::nflog::KeyKind;
+use campana_model::nflog::{Entry, Key};
 use serde::{Deserialize, Serialize};
 
 use self::texts::Texts;
@@ -40,7 +39,7 @@ const _: () = assert!(size_of::<OldPage>() < PAGE_BYTES);
 /// The page of a resolved alert that an integration has not got.
 #[derive(Clone, Debug)]
 pub struct OldPage {
-    /// The group or digest and the integration under which it was pending.
+    /// The key under which it was pending, which is that of a group or a digest.
     pub(crate) key: Key,
     /// The resolved alert.
     pub(crate) copy: NotificationAlert,
@@ -100,8 +99,8 @@ type Pages = BTreeMap<u64, Arc<OldPage>>;
 /// The old pages of all integrations. Clones are cheap (copy-on-write).
 #[derive(Clone, Debug, Default)]
 pub struct OldPages {
-    /// By [`old_pages_key`]. No table is empty.
-    by_integration: BTreeMap<Key, Arc<Pages>>,
+    /// No table is empty.
+    by_integration: BTreeMap<IntegrationSlot, Arc<Pages>>,
     texts: Texts,
     /// The sum of [`OldPage::own_bytes`].
     own_bytes: usize,
@@ -113,11 +112,6 @@ pub(super) struct StoredPages {
     /// Each with the ID of its text, unless its own record has that.
     pages: Vec<(OldPage, Option<u64>)>,
     texts: BTreeMap<u64, record::Text>,
-}
-
-/// Returns the key that the old pages of all groups share at the integration of `key`.
-pub fn old_pages_key(key: &Key) -> Key {
-    Key { group_key: OLD_PAGES_KEY.into(), ..key.clone() }
 }
 
 /// Returns the ID of an alert's page in a group, which is the same on every member.
@@ -133,6 +127,10 @@ impl OldPage {
             Stage::Due | Stage::Exhausted => id,
             Stage::Sent { summary, .. } => xxh64_seeded(summary.as_bytes(), id),
         }
+    }
+
+    pub(crate) fn integration(&self) -> IntegrationSlot {
+        IntegrationSlot::of(&self.key)
     }
 
     pub(crate) const fn is_sent(&self) -> bool {
@@ -184,19 +182,22 @@ impl OldPage {
 }
 
 impl OldPages {
-    /// Returns the [keys](old_pages_key) of the integrations that have any.
-    pub(crate) fn integrations(&self) -> impl Iterator<Item = &Key> {
+    /// Returns the integrations that have any.
+    pub(crate) fn integrations(&self) -> impl Iterator<Item = &IntegrationSlot> {
         self.by_integration.keys()
     }
 
-    /// Returns those of the integration with an [`old_pages_key`].
-    pub(crate) fn of(&self, integration: &Key) -> impl Iterator<Item = &Arc<OldPage>> + use<'_> {
+    /// Returns the pages of one integration.
+    pub(crate) fn of(
+        &self,
+        integration: &IntegrationSlot,
+    ) -> impl Iterator<Item = &Arc<OldPage>> + use<'_> {
         self.by_integration.get(integration).into_iter().flat_map(|pages| pages.values())
     }
 
     /// Returns the page of an alert that has not been sent under a key.
     pub(crate) fn unsent(&self, key: &Key, hash: u64) -> Option<&Arc<OldPage>> {
-        self.by_integration.get(&old_pages_key(key))?.get(&page_id(&key.group_key, hash))
+        self.by_integration.get(&IntegrationSlot::of(key))?.get(&page_id(&key.group_key, hash))
     }
 
     /// Returns the pages of all integrations.
@@ -226,7 +227,8 @@ impl OldPages {
             return Some(self.texts.get(id).map_or_else(record::removal, record::encode_text));
         }
         let id = record::id(key)?;
-        let page = self.by_integration.get(&old_pages_key(key)).and_then(|pages| pages.get(&id));
+        let page =
+            self.by_integration.get(&IntegrationSlot::of(key)).and_then(|pages| pages.get(&id));
         Some(page.map_or_else(record::removal, |page| record::encode(page, retention)))
     }
 
@@ -234,7 +236,7 @@ impl OldPages {
     fn insert(&mut self, mut page: OldPage) -> [Option<u64>; 2] {
         let added = self.texts.share(&mut page.copy.alert);
         self.own_bytes += page.own_bytes();
-        let pages = self.by_integration.entry(old_pages_key(&page.key)).or_default();
+        let pages = self.by_integration.entry(IntegrationSlot::of(&page.key)).or_default();
         let replaced = Arc::make_mut(pages).insert(page.id(), Arc::new(page));
         [added, replaced.and_then(|replaced| self.release(&replaced))]
     }
@@ -290,6 +292,11 @@ impl NotificationLog {
 
     /// Adds an old page. The firings of an alert that flaps become one page, of the last firing.
     pub(crate) fn add_old_page(&mut self, mut page: OldPage) {
+        debug_assert!(page.copy.resolved, "a summary would call a firing alert over");
+        debug_assert!(
+            matches!(page.key.kind(), KeyKind::Group | KeyKind::Digest),
+            "only a group or a digest says who inherits a page"
+        );
         if let Some(known) = self.old_pages.unsent(&page.key, page.copy.hash)
             && known.stage == Stage::Due
             && !page.is_sent()
@@ -318,7 +325,7 @@ impl NotificationLog {
 
     /// Removes an old page, unless another one has replaced it.
     pub(crate) fn remove_old_page(&mut self, page: &Arc<OldPage>) {
-        let integration = old_pages_key(&page.key);
+        let integration = IntegrationSlot::of(&page.key);
         let Some(pages) = self.old_pages.by_integration.get_mut(&integration) else { return };
         if pages.get(&page.id()).is_some_and(|stored| Arc::ptr_eq(stored, page)) {
             Arc::make_mut(pages).remove(&page.id());
@@ -333,7 +340,7 @@ impl NotificationLog {
 
     /// Sets or clears the refusal of an old page, unless another page has replaced it.
     pub(crate) fn set_refusal(&mut self, page: &Arc<OldPage>, refusal: Option<Arc<str>>) {
-        let pages = self.old_pages.by_integration.get(&old_pages_key(&page.key));
+        let pages = self.old_pages.by_integration.get(&IntegrationSlot::of(&page.key));
         let stored = pages.and_then(|pages| pages.get(&page.id()));
         if page.refusal != refusal && stored.is_some_and(|stored| Arc::ptr_eq(stored, page)) {
             self.add_old_page(OldPage { refusal, ..(**page).clone() });

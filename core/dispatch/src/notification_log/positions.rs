@@ -8,6 +8,7 @@ use campana_config::{
     Config,
     outline::{IntegrationOutline, Outline},
 };
+use campana_model::nflog::IntegrationSlot;
 use campana_model::nflog::{
     Key, Notified, Pending,
     hashes::{has, sorted, union},
@@ -61,7 +62,7 @@ impl NotificationLog {
         let changes = Changes::between(&old.outline, new);
         let positions = changes.taken.keys().chain(changes.redirected.keys());
         self.new_destinations =
-            positions.map(|own| (own.receiver.into(), own.kind.into(), own.index)).collect();
+            positions.map(|own| IntegrationSlot::new(own.receiver, own.kind, own.index)).collect();
         self.begin_naming(now, &changes, mover);
         if !changes.taken.is_empty() {
             // An entry must have its name before it moves.
@@ -74,19 +75,15 @@ impl NotificationLog {
     /// Returns the pages whose key has another destination since the configuration has changed, by
     /// their keys and alerts: first the pending ones, then the old ones. Each is returned once.
     pub(crate) fn take_redirected_pages(&mut self) -> (Vec<(Key, u64)>, Vec<Arc<OldPage>>) {
-        let positions = BTreeSet::from_iter(core::mem::take(&mut self.new_destinations));
-        if positions.is_empty() {
+        let slots = core::mem::take(&mut self.new_destinations);
+        if slots.is_empty() {
             return Default::default();
         }
-        let is_new = |key: &Key| {
-            positions.contains(&(key.receiver.clone(), key.integration.clone(), key.index))
-        };
         let pending = self
             .all_pending()
-            .filter(|(key, _)| is_new(key))
+            .filter(|(key, _)| slots.contains(&IntegrationSlot::of(key)))
             .flat_map(|(key, pending)| pending.alerts.iter().map(|hash| (key.clone(), *hash)));
-        let integrations = self.old_pages.integrations().filter(|key| is_new(key));
-        let old = integrations.flat_map(|integration| self.old_pages.of(integration));
+        let old = slots.iter().flat_map(|slot| self.old_pages.of(slot));
         (pending.collect(), old.filter(|page| !page.is_sent()).cloned().collect())
     }
 

@@ -30,8 +30,7 @@ impl NotificationLog {
         for (from, entry) in self.entries.all() {
             let Some(candidates) = twins.get(&Position::of(from)) else { continue };
             let is_notified = |receiver: &str| {
-                let mut routes = config.tree.routes_of(&from.group_key);
-                routes.any(|route| config.can_notify(route, receiver))
+                config.recipients(config.tree.routes_of(&from.group_key)).can_notify(receiver)
             };
             if entry.open().next().is_none() || is_notified(&from.receiver) {
                 continue;

@@ -19,7 +19,6 @@ use super::{
     Decided, Notifier,
     facts::{
         audience::{self, Audience, IntegrationData},
-        due,
         inheritance::HeldPage,
         open::Admission,
         peer_log::PeerLog,
@@ -455,7 +454,7 @@ impl Notifier {
         let moved = core::mem::take(&mut draft.pending);
         // The fallbacks of that person need not get them either.
         let mut digests = self.fallbacks.used_keys(cx);
-        digests.retain(|digest| due::leads_to(cx, &plan.log_key.receiver, digest.replaced));
+        digests.retain(|digest| cx.leads_to(&plan.log_key.receiver, digest.replaced));
         for key in Vec::from_iter(digests.into_iter().map(|digest| digest.key)) {
             self.withdraw_pages(cx, key, &moved);
         }

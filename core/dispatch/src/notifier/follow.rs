@@ -14,8 +14,8 @@ use campana_integrations::{
     Integration,
     follow::{Findings, Query, Reference, Status},
 };
+use campana_model::nflog::KeyKind;
 use campana_model::{
-    digest_key::OLD_PAGES_KEY,
     nflog::Key,
     on_call::{
         Acknowledgement,
@@ -74,8 +74,8 @@ impl Notifier {
         self.replies.close_acknowledged(cx);
         self.send_old_pages(cx);
 
-        for integration in self.phones.take_due_redials(cx, self.lead(cx)) {
-            self.submit_unanswered(cx, &integration);
+        for integration in self.phones.take_due_redials(cx, self.is_first_member(cx)) {
+            self.submit_unanswered(cx, &integration.summary_key());
         }
         self.schedule_background_work(self.phones.next_redial_at());
 
@@ -404,7 +404,7 @@ impl Notifier {
         for (copy, _) in new.copies.iter().zip(&old.copies).filter(|(new, old)| new != old) {
             let Receipt::Failed(error) = &copy.receipt else { continue };
             let alerts = Vec::from_iter(known(cx, new));
-            let is_digest = self.fallbacks.is_digest(&key);
+            let is_digest = self.fallbacks.has_digest(&key);
             let by_key = current_keys(cx, alerts.iter().copied(), &key, is_digest);
             self.reports.push_back(receipts::health_report(&key, Some(error)));
             self.reports.push_back(Report::Undelivered(Box::new(Undelivered {
@@ -416,7 +416,7 @@ impl Notifier {
                 lost_at: lost_at.take(),
             })));
             let failure = FailedReceipt::new(cx, id, new, &copy.to, is_from_peer);
-            if *key.group_key == *OLD_PAGES_KEY {
+            if key.kind() == KeyKind::OldPages {
                 self.on_missed_summary(cx, &key, new, &copy.to);
                 continue;
             }

@@ -12,9 +12,9 @@ use alloc::{
 use campana_base::time::{Timestamp, earliest};
 use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
-use campana_model::{
-    digest_key::is_digest, health::RefusedPage, nflog::Key, on_call::message::Message,
-};
+use campana_model::nflog::IntegrationSlot;
+use campana_model::nflog::KeyKind;
+use campana_model::{health::RefusedPage, nflog::Key, on_call::message::Message};
 
 use super::{
     Notifier,
@@ -36,7 +36,7 @@ use crate::{
     delivery::{Plan, Role},
     notification_log::{
         Abandoned, Inheritance, OLD_PAGES_BYTES_MAX, OLD_PAGES_MAX, OldPage, Origin,
-        RECIPIENT_IS_GONE, Stage, old_pages_key,
+        RECIPIENT_IS_GONE, Stage,
     },
     sender::{is_sent_by, may_have_recipient},
     submission::side_plan,
@@ -131,16 +131,17 @@ impl Notifier {
         }
     }
 
-    /// Takes the failed receipt of a summary at one number of an `integration`.
+    /// Takes the failed receipt of a summary at one number of the integration of a key.
     #[cold]
     pub(super) fn on_missed_summary(
         &mut self,
         cx: &mut Context<'_>,
-        integration: &Key,
+        key: &Key,
         message: &Message,
         number: &str,
     ) {
-        let Some(recipients) = recipients_to_retry(cx, integration, message, number) else {
+        let integration = &IntegrationSlot::of(key);
+        let Some(recipients) = recipients_to_retry(cx, key, message, number) else {
             return;
         };
         let is_in_message = |page: &&Arc<OldPage>| {
@@ -164,7 +165,7 @@ impl Notifier {
     pub(super) fn add_old_page(&mut self, cx: &mut Context<'_>, page: OldPage) {
         // The other groups of a burst follow within this time.
         let at = cx.state.now.instant + GATHER_TIME;
-        self.old_summaries.queue(&old_pages_key(&page.key)).review_by(at);
+        self.old_summaries.queue(&page.integration()).review_by(at);
         self.schedule_background_work(Some(at));
         cx.log.add_old_page(page);
     }
@@ -176,7 +177,7 @@ impl Notifier {
     pub(super) fn review_old_pages(
         &mut self,
         cx: &mut Context<'_>,
-        integration: &Key,
+        integration: &IntegrationSlot,
     ) -> BTreeMap<Scope, Vec<Arc<OldPage>>> {
         let now = cx.state.now;
         let mut pages = Vec::from_iter(cx.log.old_pages().of(integration).cloned());
@@ -216,7 +217,7 @@ impl Notifier {
                 Fate::Due => {
                     kept.insert(page.id());
                     next_at = earliest(next_at, Some(page.kept_until(cx.log.retention())));
-                    due.entry(self.scope_of(cx, integration, &page)).or_default().push(page);
+                    due.entry(self.scope_of(cx, &page)).or_default().push(page);
                 }
                 Fate::Held => {
                     kept.insert(page.id());
@@ -236,7 +237,7 @@ impl Notifier {
         self.report_abandoned(abandoned);
         let queue = self.old_summaries.queue(integration);
         if queue.note_refused(!refused.is_empty()) {
-            self.reports.push_back(Report::Refused(integration.clone(), refused.into()));
+            self.reports.push_back(Report::Refused(integration.old_pages_key(), refused.into()));
         }
         queue.retain_notes(&kept);
         if let Some(at) = next_at {
@@ -268,7 +269,7 @@ impl Notifier {
             cx.log.remove_old_page(&page);
             largest.push((bytes - page.bytes(), index));
             self.old_summaries
-                .queue(&old_pages_key(&page.key))
+                .queue(&page.integration())
                 .review_by(cx.state.now.instant + SUMMARY_INTERVAL);
             if !page.is_sent() {
                 abandoned.entry((page.key.clone(), TOO_LARGE)).or_default().push(page.as_firing());
@@ -318,7 +319,7 @@ impl Notifier {
         // 3. A peer that was cut off from this member could reach the integration. It has then
         // delivered the page or its summary, although its log may no longer show that.
         if let Origin::Outage { old_at, was_peer_unreachable: true } = page.origin
-            && self.old_summaries.notified_apart_at(&old_pages_key(key)) > Some(old_at)
+            && self.old_summaries.notified_apart_at(&page.integration()) > Some(old_at)
         {
             return Fate::Ended;
         }
@@ -333,7 +334,7 @@ impl Notifier {
 
         // 5. A reload or a handoff has made it somebody else's.
         let held = HeldPage { key, firing, is_over: true };
-        let heirs = if is_digest(&key.group_key) {
+        let heirs = if key.kind() == KeyKind::Digest {
             self.fallbacks.heirs(cx, key)
         } else {
             held.heirs_by_configuration(cx).or_else(|| held.heirs_if_off_duty(cx, page.since))
@@ -374,7 +375,7 @@ impl Notifier {
     /// Gives the fallback receivers a copy of a page that every integration of its receiver has
     /// lacked for their `after`. Returns when that will be, if it is still ahead.
     fn forward(&mut self, cx: &mut Context<'_>, page: &OldPage) -> Option<Timestamp> {
-        let integration = old_pages_key(&page.key);
+        let integration = page.integration();
         if self.old_summaries.queue(&integration).notes(page).is_forwarded {
             return None;
         }
@@ -401,13 +402,13 @@ impl Notifier {
         None
     }
 
-    fn scope_of(&mut self, cx: &Context<'_>, integration: &Key, page: &OldPage) -> Scope {
+    fn scope_of(&mut self, cx: &Context<'_>, page: &OldPage) -> Scope {
         let kind = match &page.stage {
             Stage::Sent { summary, .. } => Kind::Resolution { summary: summary.clone() },
             Stage::Due | Stage::Exhausted => {
-                let notes = self.old_summaries.queue(integration).notes(page);
+                let notes = self.old_summaries.queue(&page.integration()).notes(page);
                 let destination = *notes.destination.get_or_insert_with(|| {
-                    let settings = cx.state.config.integration(integration);
+                    let settings = cx.state.config.integration(&page.key);
                     let settings = settings.expect("a page without an integration is not due");
                     let alone = old_pages::notification_of(page, self.external_url.clone());
                     let plan = side_plan(

@@ -10,8 +10,9 @@ use campana_base::{
 };
 use campana_client::Cause;
 use campana_labels::Severity;
+use campana_model::nflog::IntegrationSlot;
+use campana_model::nflog::KeyKind;
 use campana_model::{
-    digest_key::{OLD_PAGES_KEY, is_digest},
     nflog::{Decision, Key, SkipReason, notified::CLOCK_SKEW_MAX},
     route::GROUP_INTERVAL,
 };
@@ -37,7 +38,7 @@ use super::{
 use crate::{
     context::Context,
     delivery::{Basis, End, Failure, Finished, Hashes, HealthEffect, Objection, Plan, Role},
-    notification_log::{OldPage, Stage, old_pages_key},
+    notification_log::{OldPage, Stage},
     submission::side_plan,
 };
 
@@ -62,9 +63,9 @@ impl Notifier {
     #[cold]
     pub(super) fn on_integration_works(&mut self, cx: &Context<'_>, key: &Key, at: Timestamp) {
         let now = cx.state.now.instant;
-        self.old_summaries.on_success(now, &old_pages_key(key), at, self.summary_turn(cx));
+        self.old_summaries.on_success(now, &IntegrationSlot::of(key), at, self.summary_turn(cx));
         // A fallback has got pages of other receivers.
-        if is_digest(&key.group_key) || *key.group_key == *OLD_PAGES_KEY {
+        if matches!(key.kind(), KeyKind::Digest | KeyKind::OldPages) {
             self.old_summaries.review_all_by(now);
         }
         self.schedule_background_work(self.old_summaries.next_at());
@@ -83,11 +84,11 @@ impl Notifier {
         };
         // An entry names no writer. One that arrives late is that of a peer which was unreachable.
         if now.wall.since(at) > CLOCK_SKEW_MAX {
-            self.old_summaries.on_notified_apart(old_pages_key(key), at);
+            self.old_summaries.on_notified_apart(IntegrationSlot::of(key), at);
         }
-        if *key.group_key == *OLD_PAGES_KEY {
+        if key.kind() == KeyKind::OldPages {
             let until = self.summary_turn(cx) + SUMMARY_INTERVAL;
-            self.old_summaries.on_peer_summary(now.instant, key, until);
+            self.old_summaries.on_peer_summary(now.instant, &IntegrationSlot::of(key), until);
         }
         self.on_integration_works(cx, key, at);
     }
@@ -101,7 +102,7 @@ impl Notifier {
         self.schedule_background_work(self.old_summaries.next_at());
     }
 
-    fn open_old_summaries(&mut self, cx: &mut Context<'_>, integration: &Key) {
+    fn open_old_summaries(&mut self, cx: &mut Context<'_>, integration: &IntegrationSlot) {
         let now = cx.state.now;
         // The peers may have silences and deliveries that end these pages.
         if !self.is_settled() {
@@ -121,7 +122,7 @@ impl Notifier {
         }
         let queue = self.old_summaries.queue(integration);
         for group_key in queue.retire(now.instant, |scope| due.contains_key(scope)) {
-            self.reports.push_back(Report::Settled(Key { group_key, ..integration.clone() }));
+            self.reports.push_back(Report::Settled(integration.key(group_key)));
         }
         self.old_summaries.remove_if_idle(integration);
     }
@@ -135,20 +136,21 @@ impl Notifier {
     fn old_summary_plan(
         &self,
         cx: &Context<'_>,
-        integration: &Key,
+        integration: &IntegrationSlot,
         scope: &Scope,
         pages: &[Arc<OldPage>],
     ) -> (Plan, Content) {
         let now = cx.state.now;
         let content = content::compose(&scope.kind, pages, &self.external_url);
         let content = content.expect("a scope is due only with pages");
-        let settings = cx.state.config.integration(integration);
+        let log_key = integration.old_pages_key();
+        let settings = cx.state.config.integration(&log_key);
         let settings = settings.expect("a page without an integration is not due").clone();
         // A page that only the service's refusal keeps waiting shows no delay of the integration.
         let waiting = pages.iter().filter(|page| page.refusal.is_none());
         let since = waiting.map(|page| page.since).fold(now.wall, Ord::min);
         let plan = Plan {
-            log_key: integration.clone(),
+            log_key,
             since: now.instant.before(now.wall.since(since)),
             ..side_plan(
                 now,
@@ -172,7 +174,7 @@ impl Notifier {
         }
         let now = cx.state.now;
         let old = self.deliveries.plan(id).expect("an undecided delivery has a plan").clone();
-        let integration = &old.log_key;
+        let integration = &IntegrationSlot::of(&old.log_key);
         let basis = Basis { wall: now.wall, entry: None };
         let skip = |reason| Decided {
             id,
@@ -180,7 +182,7 @@ impl Notifier {
             decision: Decision::Skip(reason),
             data: IntegrationData::new(),
         };
-        if cx.state.config.integration(integration) != Some(&old.integration) {
+        if cx.state.config.integration(&old.log_key) != Some(&old.integration) {
             self.decided = Some(skip(SkipReason::Reconfigured));
             return;
         }
@@ -209,14 +211,14 @@ impl Notifier {
         let queue = self.old_summaries.queue(integration);
         let mut data = queue.stored_data(&scope);
         if let Some(group_key) = queue.report(&scope, &plan.notification.group_key) {
-            self.reports.push_back(Report::Settled(Key { group_key, ..integration.clone() }));
+            self.reports.push_back(Report::Settled(integration.key(group_key)));
         }
         if !scope.recipients.is_empty() {
             Audience::FollowUp { recipients: scope.recipients, revived: Vec::new() }
                 .write(&mut data);
         }
         let schedules = &cx.state.config.extensions().schedules;
-        content.news.is_for_person = schedules.owners.contains_key(&integration.receiver);
+        content.news.is_for_person = schedules.owners.contains_key(integration.receiver());
         // Without hashes, its result ends no acknowledgement of a later firing.
         self.deliveries.renew(id, plan.notification.clone(), Hashes::default(), now.wall);
         self.deliveries.set_news(id, content.news);
@@ -270,7 +272,7 @@ impl Notifier {
     #[cold]
     pub(super) fn finish_old_summary(&mut self, cx: &mut Context<'_>, finished: &mut Finished) {
         let now = cx.state.now.instant;
-        let integration = &finished.plan.log_key.clone();
+        let integration = &IntegrationSlot::of(&finished.plan.log_key);
         self.end_throttling(cx, finished, false);
         let pages = self.old_summaries.batch(finished.id).pages.clone();
         finished.health_effect = self.note_refusal(cx, finished, &pages);
@@ -302,7 +304,8 @@ impl Notifier {
             return HealthEffect::Counts;
         }
         let is_refusal = *is_final && !matches!(cause, Cause::ConfigError | Cause::FileReadError);
-        let accepted_at = self.old_summaries.queue(&finished.plan.log_key).accepted_at();
+        let accepted_at =
+            self.old_summaries.queue(&IntegrationSlot::of(&finished.plan.log_key)).accepted_at();
         let is_singled_out =
             |page: &OldPage| is_refusal && accepted_at > Some(page.became_old_at());
         let error = Arc::<str>::from(&**error);
@@ -353,7 +356,7 @@ impl Notifier {
                 reached::note(cx, &page.key, page.copy.hash, plan.as_of);
             }
         }
-        let queue = self.old_summaries.queue(&plan.log_key);
+        let queue = self.old_summaries.queue(&IntegrationSlot::of(&plan.log_key));
         if !unreached.is_empty() {
             let scope = Scope { kind: scope.kind.clone(), recipients: unreached.clone() };
             queue.on_unreached(cx.state.now.instant, scope);

@@ -7,8 +7,8 @@ use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use campana_base::{id::DeliveryId, time::Instant};
 use campana_config::Config;
 use campana_integrations::Integration;
+use campana_model::nflog::KeyKind;
 use campana_model::{
-    digest_key::is_digest,
     group::KeepResolved,
     nflog::{Key, hashes::has},
 };
@@ -35,7 +35,7 @@ impl Notifier {
     /// they have now. A receiver that was removed still gets its open deliveries. Poll afterwards.
     pub fn continue_deliveries(&mut self, cx: &mut Context<'_>) {
         self.open.retain_failed(|key| {
-            cx.state.groups.has_key(&key.group_key) || is_digest(&key.group_key)
+            cx.state.groups.has_key(&key.group_key) || key.kind() == KeyKind::Digest
         });
         for id in Vec::from_iter(self.deliveries.ids()) {
             let Some(plan) = self.deliveries.plan(id) else { continue };
@@ -59,8 +59,8 @@ impl Notifier {
         let config = cx.state.config;
         // Any edit can affect a group's key: the removal of a step changes no group or integration.
         let is_affected = |key: &Key| {
-            !is_digest(&key.group_key)
-                || !self.fallbacks.is_digest(key)
+            key.kind() != KeyKind::Digest
+                || !self.fallbacks.has_digest(key)
                 || config.integration(key).is_none()
         };
         let sources = cx.log.sources(config, is_affected);
@@ -80,7 +80,7 @@ impl Notifier {
                 // A recipient that lacks only the resolution must get that under the new key.
                 let is_over = is_resolved && cx.log.backlog(key).has_page(firing.hash);
                 let page = HeldPage { key, firing, is_over };
-                let heirs = if is_digest(&key.group_key) {
+                let heirs = if key.kind() == KeyKind::Digest {
                     Some(Vec::new())
                 } else {
                     page.heirs_by_configuration(cx)

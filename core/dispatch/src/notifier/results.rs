@@ -115,7 +115,7 @@ impl Notifier {
         if open.is_step && was_sent {
             self.reports.push_back(Report::Escalated(plan.log_key.clone()));
         }
-        let is_first_member = || self.lead(cx).is_zero();
+        let is_first_member = || self.is_first_member(cx);
         if open.resolution_follows || retry::leaves_work(cx, open, plan, is_first_member) {
             self.fallbacks.hasten(cx.state.now.instant, &plan.log_key);
             return open.flush_again.or(open.group);
@@ -133,8 +133,9 @@ impl Notifier {
     ) -> Option<GroupId> {
         let plan = &finished.plan;
         end_attempts(cx, finished);
-        if open.is_redial {
-            let next_redial = self.phones.postpone_redial(cx, &plan.log_key, self.lead(cx));
+        // Only one member may wait for a flap, or all would dial at the same moment.
+        if open.is_redial && self.is_first_member(cx) {
+            let next_redial = self.phones.postpone_redial(cx, &plan.log_key);
             self.schedule_background_work(next_redial);
         }
         // The resolved alerts leave the group, although the entry still has them as firing.

@@ -169,7 +169,7 @@ impl Notifier {
     /// Flushes the next digests that are due. Poll afterwards.
     pub fn flush_digests(&mut self, cx: &mut Context<'_>) {
         for digest in self.fallbacks.take_due(cx.state.now.instant) {
-            let pending = self.phones.pending_or_redialed(cx, |key| self.fallbacks.is_digest(key));
+            let pending = self.phones.pending_or_redialed(cx, |key| self.fallbacks.has_digest(key));
             for receiver in self.fallbacks.flush(cx, digest, self.position(cx), pending) {
                 let flush = self.fallbacks.submission(cx, digest, receiver, &self.external_url);
                 for integration in &receiver.integrations {

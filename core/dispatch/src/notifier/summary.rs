@@ -4,10 +4,8 @@
 use campana_base::{id::DeliveryId, time::Instant};
 use campana_config::Limit;
 use campana_labels::{Severity, nflog::DEFERRED};
-use campana_model::{
-    digest_key::is_digest,
-    nflog::{Decision, Key, Notified, Reason, SkipReason},
-};
+use campana_model::nflog::KeyKind;
+use campana_model::nflog::{Decision, Key, Notified, Reason, SkipReason};
 
 use super::{
     Decided, Notifier,
@@ -134,11 +132,11 @@ impl Notifier {
         // Only a summary can include the unanswered pages of other groups.
         let has_unanswered_groups = || {
             let keys = phones::unanswered_keys(cx, key, |key| self.open.is_open(key));
-            keys.iter().any(|key| !is_digest(&key.group_key))
+            keys.iter().any(|key| key.kind() != KeyKind::Digest)
         };
         // An earlier member may have it in its next summary.
         let is_left_to_peer = || {
-            !self.lead(cx).is_zero() && self.left_to_peers(cx, &scope, key, open.since).is_some()
+            !self.is_first_member(cx) && self.left_to_peers(cx, &scope, key, open.since).is_some()
         };
         would_queue_up || has_unanswered_groups() || is_left_to_peer()
     }
@@ -166,7 +164,7 @@ impl Notifier {
         let scope = Scope::of(&self.deliveries, now.wall, plan, audience);
         let left_until = self.left_to_peers(cx, &scope, key, self.open[id].since);
         // The first member's calls wait in its own summary, or later ones would pass them.
-        let keeps_place = self.lead(cx).is_zero() && cx.state.config.queues_calls(key);
+        let keeps_place = self.is_first_member(cx) && cx.state.config.queues_calls(key);
         if let Some(until) = left_until
             && !keeps_place
         {

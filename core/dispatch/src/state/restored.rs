@@ -12,9 +12,9 @@ use campana_base::{
     time::{Instant, Now, Timestamp},
 };
 use campana_config::Config;
+use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::{Alert, AtStop, Entry, Mark, firing},
-    digest_key::is_digest,
     nflog::Log,
     route::Route,
 };
@@ -304,7 +304,7 @@ fn deliveries(config: &Config, log: &Log) -> Map<u64, Delivered> {
         let group = (&key.group_key, &key.receiver);
         let is_further_integration = previous.replace(group) == Some(group);
         if is_further_integration
-            || is_digest(&key.group_key)
+            || key.kind() == KeyKind::Digest
             || step_only_receivers.contains(&*key.receiver)
         {
             continue;

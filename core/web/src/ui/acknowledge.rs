@@ -21,6 +21,7 @@ pub use self::outcome::Outcome;
 
 use campana_base::id::AlertId;
 use campana_config::access::Permission;
+use campana_config::recipients::When;
 use campana_labels::{Matcher, Matchers, Mode, parse};
 use campana_model::{alert::Entry, on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX};
 use campana_template::{LinkStamp, ShortLink};
@@ -162,31 +163,23 @@ pub(super) fn damaged(cx: Context<'_>, query: &Query, why: &str) -> Markup {
 /// hand, or as the fallback of those.
 fn reaches<'a>(
     cx: Context<'a>,
-    is_it: impl Fn(&str) -> bool + 'a,
+    is_recipient: impl Fn(&str) -> bool + 'a,
 ) -> impl FnMut(&(AlertId, &Entry)) -> bool + 'a {
     let config = &cx.view.config;
-    let search = move |first: &str| {
-        let (mut seen, mut pending) = (BTreeSet::new(), Vec::from([first]));
-        while let Some(name) = pending.pop() {
-            if seen.insert(name) {
-                let on_failure = config.receiver(name).and_then(|it| it.on_failure.as_ref());
-                let channels = config.extensions().schedules.candidates(name);
-                pending.extend(channels.chain(on_failure.map(|it| &it.receiver)).map(|it| &**it));
-            }
-        }
-        seen.into_iter().any(&is_it)
+    let search = move |first: &Arc<str>| {
+        config.recipients_behind(first, When::Ever).any(|found| is_recipient(found.name))
     };
     // A search visits all people, so each receiver gets only one.
     let mut known = BTreeMap::new();
     move |&(id, entry)| {
-        let mut leads_to_it =
+        let mut leads_there =
             |first: &Arc<str>| *known.entry(first.clone()).or_insert_with(|| search(first));
-        if cx.view.responders_of(entry).any(&mut leads_to_it) {
+        if cx.view.responders_of(entry).any(&mut leads_there) {
             return true;
         }
         cx.view.routes(id, entry).iter().map(|it| &config.tree.route(*it).receiver).any(|source| {
             let mut steps = on_call::configured_steps(cx, source, &entry.alert.labels);
-            leads_to_it(source) || steps.any(|step| leads_to_it(&step.receiver))
+            leads_there(source) || steps.any(|step| leads_there(&step.receiver))
         })
     }
 }

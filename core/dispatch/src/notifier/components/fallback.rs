@@ -201,7 +201,7 @@ impl Fallbacks {
     pub(crate) fn scheduled_members(&self, key: &Key) -> &[AlertId] {
         let index = self.by_group_key.get(&key.group_key);
         let is_scheduled = index.is_some_and(|index| self.timers.get(*index).is_some());
-        if is_scheduled && self.is_digest(key) { self.members(key) } else { &[] }
+        if is_scheduled && self.has_digest(key) { self.members(key) } else { &[] }
     }
 
     /// Returns whether a digest has an alert, which must then stay in the store.
@@ -218,7 +218,7 @@ impl Fallbacks {
     }
 
     /// Returns whether a key is that of a digest which is still configured.
-    pub(crate) fn is_digest(&self, key: &Key) -> bool {
+    pub(crate) fn has_digest(&self, key: &Key) -> bool {
         self.replaced_receiver(key).is_some()
     }
 

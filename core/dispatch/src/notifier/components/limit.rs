@@ -7,6 +7,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 
 use campana_base::time::{Instant, Timestamp};
 use campana_config::Limit;
+use campana_model::nflog::IntegrationSlot;
 use campana_model::{
     alert::firing::POST_SPREAD,
     nflog::{Key, Reason},
@@ -17,7 +18,7 @@ use crate::{
     delivery::Plan,
     notifier::facts::{
         audience::Audience,
-        limit_marks::{is_summarized, summary_key},
+        limit_marks::is_summarized,
         missed,
         open::{Admission, Open},
     },
@@ -26,8 +27,8 @@ use crate::{
 /// The counts of all integrations with a limit.
 #[derive(Debug, Default)]
 pub(crate) struct Limits {
-    /// The times of the counted notifications, ascending, by the integration's summary key.
-    windows: BTreeMap<Key, VecDeque<Instant>>,
+    /// The times of the counted notifications, ascending.
+    windows: BTreeMap<IntegrationSlot, VecDeque<Instant>>,
 }
 
 /// What a limit does with a notification.
@@ -103,7 +104,7 @@ impl Limits {
 
     /// Counts a notification under a key that this member or a peer sent `at` a time.
     pub(crate) fn count(&mut self, at: Instant, key: &Key, limit: Limit) {
-        let times = self.windows.entry(summary_key(key)).or_default();
+        let times = self.windows.entry(IntegrationSlot::of(key)).or_default();
         times.drain(..times.partition_point(|sent_at| at.since(*sent_at) >= limit.per));
         times.insert(times.partition_point(|sent_at| *sent_at <= at), at);
     }
@@ -111,15 +112,15 @@ impl Limits {
     /// Removes the counts that no longer have an effect.
     pub(crate) fn sweep(&mut self, cx: &Context<'_>) {
         let now = cx.state.now.instant;
-        self.windows.retain(|key, times| {
-            let limit = cx.state.config.limit(&key.receiver);
+        self.windows.retain(|slot, times| {
+            let limit = cx.state.config.limit(slot.receiver());
             limit.zip(times.back()).is_some_and(|(limit, last)| now.since(*last) < limit.per)
         });
     }
 
     /// Returns whether the window of a plan's integration has no room for another notification.
     fn is_full(&self, now: Instant, plan: &Plan, limit: Limit) -> bool {
-        let counted = self.windows.get(&summary_key(&plan.log_key)).map_or(0, |times| {
+        let counted = self.windows.get(&IntegrationSlot::of(&plan.log_key)).map_or(0, |times| {
             times.len() - times.partition_point(|sent_at| now.since(*sent_at) >= limit.per)
         });
         counted >= limit.notifications as usize

@@ -17,7 +17,7 @@ use campana_base::{
     id::DeliveryId,
     time::{Instant, Timestamp, earliest},
 };
-use campana_model::nflog::Key;
+use campana_model::nflog::IntegrationSlot;
 
 use crate::{
     delivery::{End, FailureScope, Finished, HealthEffect, Objection},
@@ -35,13 +35,13 @@ const WAIT_MAX: Duration = Duration::from_secs(3600);
 /// cause. Fewer also occur while a service recovers.
 const SINGLED_OUT_FAILURES: u8 = 3;
 
-/// The state of all integrations with old pages, by the key that their pages share.
+/// The state of all integrations with old pages.
 #[derive(Debug, Default)]
 pub(crate) struct OldSummaries {
-    queues: BTreeMap<Key, Queue>,
+    queues: BTreeMap<IntegrationSlot, Queue>,
     open: BTreeMap<DeliveryId, Batch>,
     /// When a peer last notified each integration without this member learning of it in time.
-    notified_apart_at: BTreeMap<Key, Timestamp>,
+    notified_apart_at: BTreeMap<IntegrationSlot, Timestamp>,
 }
 
 /// The properties that the pages of one summary share.
@@ -129,14 +129,14 @@ impl OldSummaries {
         self.queues.values().filter_map(|queue| queue.review_at).min()
     }
 
-    pub(crate) fn queue(&mut self, integration: &Key) -> &mut Queue {
+    pub(crate) fn queue(&mut self, integration: &IntegrationSlot) -> &mut Queue {
         self.queues.entry(integration.clone()).or_default()
     }
 
     /// Takes the integrations whose pages are to be looked at now.
-    pub(crate) fn take_due(&mut self, now: Instant) -> Vec<Key> {
-        let due = self.queues.iter_mut().filter_map(|(key, queue)| {
-            queue.review_at.take_if(|at| *at <= now).map(|_| key.clone())
+    pub(crate) fn take_due(&mut self, now: Instant) -> Vec<IntegrationSlot> {
+        let due = self.queues.iter_mut().filter_map(|(slot, queue)| {
+            queue.review_at.take_if(|at| *at <= now).map(|_| slot.clone())
         });
         due.collect()
     }
@@ -163,7 +163,7 @@ impl OldSummaries {
     pub(crate) fn on_success(
         &mut self,
         now: Instant,
-        integration: &Key,
+        integration: &IntegrationSlot,
         accepted_at: Timestamp,
         turn: Instant,
     ) {
@@ -183,7 +183,12 @@ impl OldSummaries {
     }
 
     /// Leaves the pages of an integration to the peer that has just sent a summary, until a time.
-    pub(crate) fn on_peer_summary(&mut self, now: Instant, integration: &Key, until: Instant) {
+    pub(crate) fn on_peer_summary(
+        &mut self,
+        now: Instant,
+        integration: &IntegrationSlot,
+        until: Instant,
+    ) {
         let Some(queue) = self.queues.get_mut(integration) else { return };
         for (scope, schedule) in &mut queue.schedules {
             if matches!(scope.kind, Kind::Pages { .. }) {
@@ -195,12 +200,12 @@ impl OldSummaries {
     }
 
     /// Notes that a peer has notified an integration `at` a time at which it was unreachable.
-    pub(crate) fn on_notified_apart(&mut self, integration: Key, at: Timestamp) {
+    pub(crate) fn on_notified_apart(&mut self, integration: IntegrationSlot, at: Timestamp) {
         let last = self.notified_apart_at.entry(integration).or_insert(at);
         *last = at.max(*last);
     }
 
-    pub(crate) fn notified_apart_at(&self, integration: &Key) -> Option<Timestamp> {
+    pub(crate) fn notified_apart_at(&self, integration: &IntegrationSlot) -> Option<Timestamp> {
         self.notified_apart_at.get(integration).copied()
     }
 
@@ -216,7 +221,8 @@ impl OldSummaries {
     pub(crate) fn on_finished(&mut self, now: Instant, finished: &Finished) -> Batch {
         let batch = self.open.remove(&finished.id);
         let batch = batch.expect("a summary is open until its delivery has ended");
-        let Queue { schedules, notes, .. } = self.queue(&finished.plan.log_key);
+        let Queue { schedules, notes, .. } =
+            self.queue(&IntegrationSlot::of(&finished.plan.log_key));
         let schedule = schedules.get_mut(&batch.scope).expect("an open schedule is kept");
         schedule.is_open = false;
         match finished.end {
@@ -254,7 +260,7 @@ impl OldSummaries {
     }
 
     /// Removes the queue of an integration that has neither pages nor a wait.
-    pub(crate) fn remove_if_idle(&mut self, integration: &Key) {
+    pub(crate) fn remove_if_idle(&mut self, integration: &IntegrationSlot) {
         if self
             .queues
             .get(integration)
@@ -265,8 +271,8 @@ impl OldSummaries {
     }
 
     /// Forgets the integrations that are gone.
-    pub(crate) fn sweep(&mut self, exists: impl Fn(&Key) -> bool) {
-        self.notified_apart_at.retain(|key, _| exists(key));
+    pub(crate) fn sweep(&mut self, exists: impl Fn(&IntegrationSlot) -> bool) {
+        self.notified_apart_at.retain(|slot, _| exists(slot));
     }
 }
 

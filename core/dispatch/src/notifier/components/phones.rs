@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`line`] | When a call waits: a phone under a limit takes one at a time |
 //! | [`redials`] | When an unanswered call is repeated before the next flush |
-//! | [`missed`] | Which numbers wait for the next flush while another number is retried |
+//! | [`missed_pages`] | Which numbers wait for the next flush while another number is retried |
 //!
 //! All of this is timing, and none of it is stored. A failed receipt makes the page itself pending
 //! in the notification log, which a restart restores and a reload moves.
@@ -28,8 +28,9 @@ use campana_base::{
 };
 use campana_integrations::Integration;
 use campana_labels::Severity;
+use campana_model::nflog::IntegrationSlot;
+use campana_model::nflog::KeyKind;
 use campana_model::{
-    digest_key::OLD_PAGES_KEY,
     nflog::{
         Key, Pending,
         hashes::{sorted, union},
@@ -122,7 +123,7 @@ impl Phones {
         // A call that somebody else has answered must not end this integration's redial.
         let is_answered_elsewhere = !has_number(integration, change.old)
             && change.new.is_none_or(|call| !call.has_reached_nobody());
-        let is_aside = change.old.is_follow_up || *key.group_key == *OLD_PAGES_KEY;
+        let is_aside = change.old.is_follow_up || key.kind() == KeyKind::OldPages;
         if !cx.state.config.queues_calls(key) || is_aside || is_answered_elsewhere {
             return None;
         }
@@ -149,20 +150,19 @@ impl Phones {
         self.redials.allow(cx, plan);
     }
 
-    /// Returns a key of each integration whose redial is due.
-    pub(crate) fn take_due_redials(&mut self, cx: &Context<'_>, lead: Duration) -> Vec<Key> {
-        self.redials.take_due(cx, lead)
+    /// Returns the integrations whose redial is due.
+    pub(crate) fn take_due_redials(
+        &mut self,
+        cx: &Context<'_>,
+        is_first_member: bool,
+    ) -> Vec<IntegrationSlot> {
+        self.redials.take_due(cx, is_first_member)
     }
 
     /// Makes a redial due again whose alerts have resolved while it waited for the phone. Returns
     /// when the next redial is due, if that may have changed.
-    pub(crate) fn postpone_redial(
-        &mut self,
-        cx: &Context<'_>,
-        key: &Key,
-        lead: Duration,
-    ) -> Option<Instant> {
-        if self.redials.postpone(cx, key, lead) { self.redials.next_at() } else { None }
+    pub(crate) fn postpone_redial(&mut self, cx: &Context<'_>, key: &Key) -> Option<Instant> {
+        if self.redials.postpone(cx, key) { self.redials.next_at() } else { None }
     }
 
     /// Returns the pending pages, including those in a call that is ringing for a second time. The

@@ -19,10 +19,9 @@ use campana_base::{
 };
 use campana_integrations::News;
 use campana_labels::Severity;
-use campana_model::{
-    digest_key::SUMMARY_KEY,
-    nflog::{Key, Reason},
-};
+use campana_model::nflog::IntegrationSlot;
+use campana_model::nflog::KeyKind;
+use campana_model::nflog::{Key, Reason};
 
 use self::content::{Merged, Part};
 use crate::{
@@ -30,7 +29,7 @@ use crate::{
     delivery::{Deliveries, End, FailureScope, Finished, Plan, RETRY_WAIT_MAX, Role},
     notifier::facts::{
         audience::Audience,
-        limit_marks::{GATHER_TIME, SUMMARY_INTERVAL, Summarized, summary_key},
+        limit_marks::{GATHER_TIME, SUMMARY_INTERVAL, Summarized},
         urgency::{Priority, Urgency},
     },
     submission::{NO_FLUSH, hashes},
@@ -51,7 +50,7 @@ pub(crate) struct Summaries {
 /// The properties that the notifications of one summary share.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Scope {
-    key: Key,
+    slot: IntegrationSlot,
     /// The hash of the rendered channel, mailbox or topic.
     destination: u64,
     audience: Option<Audience>,
@@ -119,15 +118,15 @@ impl Scope {
             other => other.cloned(),
         };
         let destination = deliveries.job_for(plan).destination(now);
-        Self { key: summary_key(&plan.log_key), destination, audience }
+        Self { slot: IntegrationSlot::of(&plan.log_key), destination, audience }
     }
 }
 
 impl Summaries {
     /// Returns whether a key is that of a summary which is open, or has just ended.
     pub(crate) fn has_key(&self, key: &Key) -> bool {
-        *key.group_key == *SUMMARY_KEY
-            && self.by_scope.keys().chain(self.quiet_until.keys()).any(|scope| scope.key == *key)
+        let mut scopes = self.by_scope.keys().chain(self.quiet_until.keys());
+        key.kind() == KeyKind::Summary && scopes.any(|scope| scope.slot == IntegrationSlot::of(key))
     }
 
     /// Returns the severity of a scope's summary, if members wait for its next attempt.
@@ -183,11 +182,11 @@ impl Summaries {
             return id;
         }
         let deadline = due + plan.deadline.since(plan.due);
-        let log_key = scope.key.clone();
+        let log_key = scope.slot.summary_key();
         let role = Role::Summary { is_fallback: plan.role.is_fallback() };
         let mut own =
             Plan { flight: NO_FLUSH, role, since: due, due, deadline, log_key, ..plan.clone() };
-        Arc::make_mut(&mut own.notification).group_key = scope.key.group_key.clone();
+        Arc::make_mut(&mut own.notification).group_key = own.log_key.group_key.clone();
         let id = deliveries.open(now, own);
         // It is decided before it is due, so that a call can take its place in the line.
         deliveries.wait(id, (due > now).then_some(now));
@@ -291,7 +290,7 @@ impl Summaries {
         let age = now.wall.since(summary.at);
         if age < SUMMARY_INTERVAL {
             let destination = summary.destination;
-            let scope = Scope { key: summary_key(key), destination, audience: None };
+            let scope = Scope { slot: IntegrationSlot::of(key), destination, audience: None };
             let until = self.peers_quiet_until.entry(scope).or_default();
             *until = (now.instant + (SUMMARY_INTERVAL - age)).max(*until);
         }

@@ -5,6 +5,7 @@ use alloc::{sync::Arc, vec::Vec};
 use core::ops::Range;
 
 use campana_base::time::Timestamp;
+use campana_config::recipients::Path;
 use campana_model::{
     alert,
     nflog::{Key, hashes::has},
@@ -39,7 +40,7 @@ pub(crate) fn last_page(
     let last_of_route = |route: &Route| {
         let steps = schedule.steps(&route.receiver, alert.nflog_hash, &alert.alert);
         let due = steps.iter().filter(|step| step.due_at <= period.end);
-        let own = due.filter(|step| leads_to(cx, &step.receiver, receiver));
+        let own = due.filter(|step| cx.leads_to(&step.receiver, receiver));
         // A handoff after a step makes that step due again, for the next person on call.
         let last = own.filter_map(|step| handoff_at(&step.receiver).max(Some(step.due_at))).max();
         last.or_else(|| has_untimed_page(cx, route, alert, receiver).then_some(Timestamp::EPOCH))
@@ -59,7 +60,7 @@ fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, recei
         })
     };
     let has_schedule = config.extensions().schedules.target(source).is_some();
-    if !has_schedule && leads_to(cx, source, receiver) {
+    if !has_schedule && cx.leads_to(source, receiver) {
         // An acknowledgement does not withdraw a first notification. It ends the route's own page
         // only once an integration has got the alert.
         let fires = |key: &Key| cx.log.get(key).is_some_and(|entry| entry.fires(hash));
@@ -72,35 +73,25 @@ fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, recei
     let is_pending = |key: &Key| has(cx.log.pending_alerts(key), hash);
     let responders = cx.records.responders().of(hash).map(|(responder, _)| responder);
     let steps = config.extensions().steps.named(source).iter().chain([source]).chain(responders);
-    steps.filter(|step| leads_to(cx, step, receiver)).any(|step| {
+    steps.filter(|step| cx.leads_to(step, receiver)).any(|step| {
         let selected = cx.schedule().roster().selected(step, cx.state.now.wall);
         let mut channels = selected.chain((step != source).then_some(step));
         channels.any(|channel| has_key(channel, &is_pending))
     })
 }
 
-/// Returns whether the pages of one receiver can reach another now, through `on_call` and
-/// `on_failure`. The configuration has no cycles.
-pub(crate) fn leads_to(cx: &Context<'_>, from: &Arc<str>, to: &str) -> bool {
-    let on_failure = cx.state.config.receiver(from).and_then(|from| from.on_failure.as_ref());
-    let fallback = on_failure.map(|on_failure| &on_failure.receiver);
-    let selected = cx.schedule().roster().selected(from, cx.state.now.wall).next();
-    **from == *to || selected.into_iter().chain(fallback).any(|next| leads_to(cx, next, to))
-}
-
-/// Returns the `on_call` receivers that select a person's `channel` `at` a time, among those of a
-/// group of the receiver `source` whose alerts have `responders`.
+/// Returns the `on_call` receivers of a route and of some `responders` that select a person's
+/// `channel` `at` a time.
 pub(crate) fn selecting(
     cx: &Context<'_>,
-    source: &str,
+    route: &Route,
     responders: &[Arc<str>],
     channel: &str,
     at: Timestamp,
 ) -> Vec<Arc<str>> {
-    let schedule = cx.schedule().with(responders);
-    let selects =
-        |on_call: &&Arc<str>| schedule.roster().selected(on_call, at).any(|own| **own == *channel);
-    schedule.on_call_receivers(source).filter(selects).cloned().collect()
+    let all = cx.state.config.recipients([route]).with_responders(responders).list(cx.at(at));
+    let own = all.filter(|found| found.path == Path::OnCall && **found.name == *channel);
+    own.map(|found| found.origin.clone()).collect()
 }
 
 pub(crate) fn routes<'a>(

@@ -13,7 +13,7 @@ use campana_model::{nflog::Key, route::Route};
 
 use super::{
     due,
-    reached::{Firing, destination, has_intervals, is_templated},
+    reached::{Firing, destination, is_templated},
 };
 use crate::{
     context::Context,
@@ -46,7 +46,7 @@ impl Heir<'_> {
 
     /// Returns whether a time interval can delay or end a page under this key.
     fn can_be_muted(&self) -> bool {
-        self.route.is_some_and(has_intervals)
+        self.route.is_some_and(Route::has_time_intervals)
     }
 }
 
@@ -89,7 +89,7 @@ impl<'c> HeldPage<'_, 'c> {
     ) -> Option<Vec<Heir<'c>>> {
         let config = cx.state.config;
         let Key { receiver: channel, group_key, .. } = self.key;
-        let mut teams = due::selecting(cx, &route.receiver, responders, channel, since);
+        let mut teams = due::selecting(cx, route, responders, channel, since);
         let schedule = cx.schedule().with(responders);
         if teams.is_empty() {
             // A reload has changed who was on call then.
@@ -123,7 +123,9 @@ impl<'c> HeldPage<'_, 'c> {
         }
         let responders = cx.records.responders().receivers([firing.hash]);
         let mut own = firing.routes.iter().filter(|route| firing.group_key(route) == key.group_key);
-        if own.clone().any(|route| cx.notifies(route, &responders, &key.receiver)) {
+        let routes = own.clone().map(|route| &**route);
+        let recipients = cx.state.config.recipients(routes).with_responders(&responders);
+        if recipients.notifies(&key.receiver, cx.now()) {
             return None;
         }
         own.find_map(|route| self.heirs_by_handoff(cx, route, &responders, since))
@@ -228,9 +230,10 @@ impl<'c> HeldPage<'_, 'c> {
     fn other_holders(&self, cx: &Context<'c>, planned: &[Key]) -> Vec<Heir<'c>> {
         let responders = cx.records.responders().receivers([self.firing.hash]);
         let holds = |(route, key): &(&Route, Key)| {
+            let recipients = cx.state.config.recipients([*route]).with_responders(&responders);
             key != self.key
                 && (planned.contains(key) || self.firing.has_page(cx, key))
-                && cx.notifies(route, &responders, &key.receiver)
+                && recipients.notifies(&key.receiver, cx.now())
         };
         let holders = self.firing.keys(cx).into_iter().filter(holds);
         holders.map(|(route, key)| Heir { key, route: Some(route), team: None }).collect()

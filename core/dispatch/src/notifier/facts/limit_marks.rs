@@ -6,10 +6,7 @@ use core::time::Duration;
 
 use campana_base::time::Timestamp;
 use campana_labels::Labels;
-use campana_model::{
-    digest_key::SUMMARY_KEY,
-    nflog::{Key, Notified, codec},
-};
+use campana_model::nflog::{Notified, codec};
 
 use super::audience::IntegrationData;
 
@@ -30,11 +27,6 @@ pub(crate) struct Summarized {
     pub(crate) at: Timestamp,
     /// The hash of the rendered channel, mailbox or topic.
     pub(crate) destination: u64,
-}
-
-/// Returns the key that all groups share at the integration of `key`: that of its summaries.
-pub(crate) fn summary_key(key: &Key) -> Key {
-    Key { group_key: SUMMARY_KEY.into(), ..key.clone() }
 }
 
 /// Returns the labels that have the same value in both sets, for a summary of both groups.

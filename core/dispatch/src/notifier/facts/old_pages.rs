@@ -6,16 +6,17 @@ use core::cmp::Reverse;
 use campana_base::{hash::xxh64_seeded, time::Timestamp};
 use campana_integrations::{Notification, route_labels};
 use campana_labels::Labels;
+use campana_model::nflog::IntegrationSlot;
 use campana_model::{
     alert::firing::{self, POST_SPREAD},
     nflog::{Key, Notified, codec, hashes::has, notified::next},
     route::Route,
 };
 
-use super::{due, reached::Firing};
+use super::reached::Firing;
 use crate::{
     context::Context,
-    notification_log::{Change, OLD_PAGES_MAX, OldPage, Origin, old_pages_key, page_id},
+    notification_log::{Change, OLD_PAGES_MAX, OldPage, Origin, page_id},
 };
 
 /// In the log entry of an integration's old pages: pairs of a page's ID and the time of its
@@ -25,7 +26,7 @@ const SUMMARIZED_PAGES: &str = "campana/summarized-pages";
 /// The deliveries that the log shows. It decodes the summaries of each integration once.
 #[derive(Default)]
 pub(crate) struct Arrivals {
-    summarized: BTreeMap<Key, BTreeMap<u64, Timestamp>>,
+    summarized: BTreeMap<IntegrationSlot, BTreeMap<u64, Timestamp>>,
 }
 
 impl Arrivals {
@@ -40,8 +41,9 @@ impl Arrivals {
             Origin::FailedReceipt { sent_at } if is_own => Some(sent_at),
             Origin::FailedReceipt { .. } | Origin::Outage { .. } => None,
         };
-        let summarized = self.summarized.entry(old_pages_key(key));
-        let summarized = summarized.or_insert_with_key(|key| summarized_pages(cx, key));
+        let summarized = self.summarized.entry(IntegrationSlot::of(key));
+        let summarized =
+            summarized.or_insert_with_key(|slot| summarized_pages(cx, &slot.old_pages_key()));
         let recipients = if is_own { &page.recipients[..] } else { &[] };
         let summarized_at = summarized.get(&logged_id(key, hash, recipients)).copied();
         if summarized_at > Some(missed_at.unwrap_or_default().max(alert.ends_at.at)) {
@@ -129,10 +131,12 @@ pub(crate) fn is_muted(cx: &mut Context<'_>, labels: &Labels) -> bool {
 /// Returns whether time intervals mute all those `routes` of a page that lead to its receiver.
 pub(crate) fn is_outside_hours(cx: &Context<'_>, page: &OldPage, routes: &[&Route]) -> bool {
     let config = cx.state.config;
+    let receiver = &page.key.receiver;
+    let responders = cx.records.responders().receivers([page.copy.hash]);
+    // The second test is for the page of a fallback receiver.
     let is_own = |route: &&&Route| {
-        config.can_notify(route, &page.key.receiver)
-            || cx.is_responder([page.copy.hash], &page.key.receiver)
-            || due::leads_to(cx, &route.receiver, &page.key.receiver)
+        config.recipients([**route]).with_responders(&responders).can_notify(receiver)
+            || cx.leads_to(&route.receiver, receiver)
     };
     let mut own = routes.iter().filter(is_own).peekable();
     own.peek().is_some() && own.all(|route| !config.muted_by(route, cx.state.now.wall).is_empty())

@@ -17,7 +17,7 @@ use campana_base::{
     id::{AlertId, GroupId},
     time::Timestamp,
 };
-use campana_config::outline::IntegrationOutline;
+use campana_config::{outline::IntegrationOutline, recipients::Path};
 use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
 use campana_model::{
@@ -80,11 +80,10 @@ impl<'a> Firing<'a> {
             let group_key = self.group_key(route);
             let mut keys = Vec::from_iter(cx.log.used_keys(config, route, group_key.clone()));
             // A person who has only an old page has neither an entry nor a pending page.
-            let schedule = cx.schedule();
-            let selected =
-                |on_call: &Arc<str>| schedule.roster().selected(on_call, cx.state.now.wall);
-            let people = schedule.on_call_receivers(&route.receiver).flat_map(selected);
-            keys.extend(people.flat_map(|name| keys_of(config.receiver(name), group_key.clone())));
+            let current = config.recipients([route]).list(cx.now());
+            for person in current.filter(|found| found.path == Path::OnCall) {
+                keys.extend(keys_of(config.receiver(person.name), group_key.clone()));
+            }
             keys.sort_unstable();
             keys.dedup();
             all.extend(keys.into_iter().map(|key| (route, key)));
@@ -115,7 +114,7 @@ impl<'a> Firing<'a> {
             // An entry that is older than the start counts too: the alert has flapped between two
             // flushes, or its sender gives no start. But it can be left over from an earlier firing
             // if a time interval has held the resolution, or at a step that gets no resolutions.
-            let is_current = !has_intervals(route)
+            let is_current = !route.has_time_intervals()
                 && (route.receiver == key.receiver || cx.state.config.sends_resolved(key));
             if is_current
                 && cx.log.delivered_at(key, self.hash).is_some()
@@ -234,11 +233,6 @@ pub(crate) fn retract(cx: &mut Context<'_>, key: &Key, hash: u64, sent_at: Times
     cx.log.retract_reached(hash, &marks);
 }
 
-/// Returns whether time intervals can mute a route.
-pub(crate) const fn has_intervals(route: &Route) -> bool {
-    !route.mute_time_intervals.is_empty() || !route.active_time_intervals.is_empty()
-}
-
 /// Returns the integration of a key. During a reload, the keys of the log can still refer to the
 /// last configuration, so this does not ask the active one.
 pub(crate) fn destination<'a>(cx: &'a Context<'_>, key: &Key) -> Option<&'a IntegrationOutline> {
@@ -273,7 +267,7 @@ fn marks(cx: &Context<'_>, key: &Key, at: Timestamp) -> Vec<u64> {
     marks.extend(own.places.iter().map(|place| place_mark(key, *place)));
     let responders = cx.log.responders_of(key);
     for route in cx.state.config.tree.routes_of(&key.group_key) {
-        let teams = due::selecting(cx, &route.receiver, &responders, &key.receiver, at);
+        let teams = due::selecting(cx, route, &responders, &key.receiver, at);
         marks.extend(teams.iter().map(|on_call| team_mark(on_call)));
     }
     marks

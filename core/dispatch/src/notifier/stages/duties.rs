@@ -59,7 +59,8 @@ impl Duties {
         let of_twins =
             Vec::from_iter(twins.iter().map(|twin| (&twin.receiver, recipient_of(&twin.receiver))));
 
-        let is_notified = || routes().any(|route| cx.notifies(route, &responders, &key.receiver));
+        let recipients = cx.state.config.recipients(routes()).with_responders(&responders);
+        let is_notified = || recipients.notifies(&key.receiver, cx.now());
         let mut duties = Self {
             is_step_receiver: routes().all(|route| route.receiver != key.receiver),
             is_off_duty: own.duties.is_empty() && !is_notified(),

@@ -4,10 +4,7 @@ use alloc::{collections::BTreeSet, vec::Vec};
 
 use campana_base::time::Timestamp;
 use campana_labels::Labels;
-use campana_model::{
-    digest_key::{digest_labels, is_digest},
-    nflog::Key,
-};
+use campana_model::{digest_key::digest_labels, nflog::Key};
 
 use super::{Fallbacks, digest::Digest};
 use crate::{
@@ -87,17 +84,13 @@ impl Fallbacks {
         key: &Key,
         hashes: &[u64],
     ) -> impl Iterator<Item = &'a Digest> {
-        let config = cx.state.config;
         let own = self.digests.binary_search_by(|digest| digest.failed.cmp(&key.receiver)).ok();
         let own = own.map(|index| &self.digests[index]).filter(|own| own.watched.is_empty());
         let selects = |digest: &&Digest| {
-            let can_notify = |route| config.can_notify(route, &digest.failed);
             let mut selected = cx.schedule().roster().selected(&digest.failed, cx.state.now.wall);
             digest.group_key != key.group_key
                 && selected.any(|person| *person == key.receiver)
-                && (is_digest(&key.group_key)
-                    || config.tree.routes_of(&key.group_key).any(can_notify)
-                    || cx.is_responder(hashes.iter().copied(), &digest.failed))
+                && cx.can_notify_for(key, hashes, &digest.failed)
         };
         let watching = self.watching.iter().map(|index| &self.digests[*index]);
         own.into_iter().chain(watching.filter(selects))

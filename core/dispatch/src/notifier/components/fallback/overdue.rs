@@ -16,7 +16,6 @@ use campana_model::{
         self, Mark,
         firing::{self, POST_SPREAD},
     },
-    digest_key::is_digest,
     nflog::{Key, Notified, Pending, hashes::has},
 };
 
@@ -282,11 +281,7 @@ fn watched<'a, 'p>(
     let roster = cx.schedule().roster();
     // The person may also be on call for other teams, or at another level. A page counts only if
     // its group can notify `failed`, and `failed` selects the person.
-    let can_notify_failed = |route| config.can_notify(route, &failed.name);
-    let is_own = is_digest(&key.group_key)
-        || config.tree.routes_of(&key.group_key).any(can_notify_failed)
-        || cx.is_responder(pending.alerts.iter().copied(), &failed.name);
-    if !is_own {
+    if !cx.can_notify_for(key, &pending.alerts, &failed.name) {
         return None;
     }
     let is_selected = |at| roster.selected(&failed.name, at).any(|person| *person == key.receiver);

@@ -179,7 +179,7 @@ fn is_muted(cx: &mut Context<'_>, id: AlertId, message: &Message) -> bool {
     let now = cx.state.now.wall;
     let mut routes =
         Vec::from_iter(cx.state.alert(id).routes.iter().map(|route| config.tree.route(*route)));
-    let is_own = |route: &&Route| config.can_notify(route, &message.key.receiver);
+    let is_own = |route: &&Route| config.recipients([*route]).can_notify(&message.key.receiver);
     if routes.iter().any(is_own) {
         routes.retain(is_own);
     }

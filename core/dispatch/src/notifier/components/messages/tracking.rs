@@ -10,9 +10,9 @@ use core::{cmp::Reverse, time::Duration};
 
 use campana_base::{hash::xxh64, time::Timestamp};
 use campana_integrations::NotificationAlert;
+use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::firing::{Cause, End, Evidence, Status},
-    digest_key::{OLD_PAGES_KEY, SUMMARY_KEY},
     nflog::{
         Key,
         hashes::{has, sorted},
@@ -142,7 +142,7 @@ fn is_revived(cx: &Context<'_>, plan: &Plan, copy: &NotificationAlert) -> bool {
 /// Returns since when the alerts of a plan have been pending. Those of a summary are pending under
 /// the keys of their groups.
 fn pending_since(cx: &Context<'_>, plan: &Plan) -> Timestamp {
-    if *plan.log_key.group_key != *SUMMARY_KEY {
+    if plan.log_key.kind() != KeyKind::Summary {
         return cx.log.pending(&plan.log_key).map_or(plan.as_of, |pending| pending.since);
     }
     let members = cx.log.all_pending().filter(|(key, pending)| {
@@ -201,7 +201,7 @@ impl Review {
         let has_room =
             usage.messages < TRACKED_PER_GROUP_MAX && usage.alerts < TRACKED_ALERTS_PER_GROUP_MAX;
         // A later summary is about other alerts, so it displaces no earlier one.
-        let is_summary = [SUMMARY_KEY, OLD_PAGES_KEY].contains(&&*message.key.group_key);
+        let is_summary = matches!(message.key.kind(), KeyKind::Summary | KeyKind::OldPages);
         let fits = has_room || usage.messages < 2 || is_summary;
         // A failed receipt shows that the next message about a resolved alert is its last attempt.
         let precedes_awaited = message.failed().next().is_some()

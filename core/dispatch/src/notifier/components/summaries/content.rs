@@ -3,10 +3,8 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 
 use campana_integrations::{News, NewsKind, Notification, NotificationAlert};
-use campana_model::{
-    digest_key::SUMMARY_KEY,
-    nflog::{Reason, hashes::sorted},
-};
+use campana_labels::nflog::SUMMARY_KEY;
+use campana_model::nflog::{Reason, hashes::sorted};
 
 use crate::{delivery::Plan, notifier::facts::limit_marks::shared};
 

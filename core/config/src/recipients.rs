@@ -1,0 +1,228 @@
+//! Whom an alert can reach, and by which path.
+//!
+//! A route notifies its own receiver and those of its escalation steps. Each of them can select
+//! people by an `on_call` key, and have a fallback receiver by `on_failure`. Those can do the same.
+
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+use core::iter;
+
+use campana_base::time::Timestamp;
+use campana_model::{on_call::Roster, route::Route};
+
+use crate::Config;
+
+/// The time that a question about recipients is about.
+#[derive(Clone, Copy, Debug)]
+pub enum When<'a> {
+    /// One moment, at which each `on_call` key selects one person.
+    At(Roster<'a>, Timestamp),
+    /// Any moment. An override can name anybody, so an `on_call` key can select every person.
+    Ever,
+}
+
+/// The last link by which an alert reaches a receiver.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Path {
+    /// It is the route's own receiver.
+    Own,
+    /// An escalation step names it.
+    Step,
+    /// Somebody has paged it by hand.
+    Responder,
+    /// The `on_call` key of another recipient selects it.
+    OnCall,
+    /// It gets the alert only if another recipient fails, itself or through its `on_call` key.
+    Fallback,
+}
+
+/// A receiver that an alert can reach.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Recipient<'a> {
+    /// The receiver's name.
+    pub name: &'a Arc<str>,
+    /// How the alert gets there.
+    pub path: Path,
+    /// The route's receiver, the step or the responder at which that path begins.
+    pub origin: &'a Arc<str>,
+}
+
+/// The recipients of an alert on some of its routes.
+#[derive(Clone, Debug)]
+pub struct Recipients<'a, Routes> {
+    config: &'a Config,
+    routes: Routes,
+    responders: &'a [Arc<str>],
+}
+
+impl Config {
+    /// Returns the recipients of an alert on some routes.
+    #[doc(hidden)]
+    #[inline]
+    pub fn recipients<'a, Routes: IntoIterator<Item = &'a Route>>(
+        &'a self,
+        routes: Routes,
+    ) -> Recipients<'a, Routes::IntoIter> {
+        Recipients { config: self, routes: routes.into_iter(), responders: &[] }
+    }
+
+    /// Returns a receiver, as [`Path::Own`], and all that its pages can go on to. Escalation steps
+    /// belong to a route, and are not among them.
+    #[doc(hidden)]
+    pub fn recipients_behind<'a>(
+        &'a self,
+        receiver: &'a Arc<str>,
+        when: When<'a>,
+    ) -> impl Iterator<Item = Recipient<'a>> {
+        let first = Recipient::first(receiver, Path::Own);
+        iter::once(first).chain(onward(self, first, when))
+    }
+}
+
+impl<'a> Recipient<'a> {
+    const fn first(name: &'a Arc<str>, path: Path) -> Self {
+        Self { name, path, origin: name }
+    }
+}
+
+impl<'a, Routes: Iterator<Item = &'a Route>> Recipients<'a, Routes> {
+    /// Adds the receivers that were paged by hand for the alert.
+    #[inline]
+    pub fn with_responders(self, responders: &'a [Arc<str>]) -> Self {
+        Self { responders, ..self }
+    }
+
+    /// Lists the recipients: first those at which paths begin, and then the others. A receiver is
+    /// listed once for each of its paths.
+    pub fn list(self, when: When<'a>) -> impl Iterator<Item = Recipient<'a>>
+    where
+        Routes: Clone,
+    {
+        let Self { config, routes, responders } = self;
+        let of_route = move |route: &'a Route| {
+            let steps = config.extensions().steps.named(&route.receiver).iter();
+            let steps = steps.map(|name| Recipient::first(name, Path::Step));
+            iter::once(Recipient::first(&route.receiver, Path::Own)).chain(steps)
+        };
+        let added = responders.iter().map(|name| Recipient::first(name, Path::Responder));
+        let firsts = routes.flat_map(of_route).chain(added);
+        firsts.clone().chain(firsts.flat_map(move |first| onward(config, first, when)))
+    }
+
+    /// Returns whether a receiver is notified at a time, other than as a fallback.
+    #[inline]
+    pub fn notifies(self, receiver: &str, when: When<'a>) -> bool
+    where
+        Routes: Clone,
+    {
+        self.list(when).any(|found| found.path != Path::Fallback && **found.name == *receiver)
+    }
+
+    /// As [`notifies`](Self::notifies) for [`When::Ever`], at a cost that does not grow with the
+    /// number of people.
+    #[inline]
+    pub fn can_notify(mut self, receiver: &str) -> bool {
+        let extensions = self.config.extensions();
+        self.routes.any(|route| extensions.steps.can_notify(&route.receiver, receiver))
+            || self.responders.iter().any(|first| extensions.schedules.leads_to(first, receiver))
+    }
+}
+
+/// Returns the recipients that the pages of a `first` one can go on to.
+fn onward<'a>(
+    config: &'a Config,
+    first: Recipient<'a>,
+    when: When<'a>,
+) -> impl Iterator<Item = Recipient<'a>> {
+    // The configuration has no cycles, but all people can share one fallback receiver.
+    let mut found = BTreeSet::new();
+    let mut unvisited = Vec::new();
+    let following = move |last: &Recipient<'a>| {
+        let mut add = |name, path| {
+            let next = Recipient { name, path, ..first };
+            unvisited.extend(found.insert(next).then_some(next));
+        };
+        let on_failure = config.receiver(last.name).and_then(|own| own.on_failure.as_ref());
+        if let Some(on_failure) = on_failure {
+            add(&on_failure.receiver, Path::Fallback);
+        }
+        let path = if last.path == Path::Fallback { Path::Fallback } else { Path::OnCall };
+        match when {
+            When::At(roster, at) => {
+                roster.selected(last.name, at).take(1).for_each(|name| add(name, path));
+            }
+            When::Ever => {
+                let candidates = config.extensions().schedules.candidates(last.name);
+                candidates.for_each(|name| add(name, path));
+            }
+        }
+        unvisited.pop()
+    };
+    iter::successors(Some(first), following).skip(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::format;
+
+    use campana_model::on_call::Overrides;
+
+    use super::*;
+    use crate::{
+        join_extensions, load,
+        tests::{ORIGIN, RULES},
+    };
+
+    const MAIN: &str = "
+route: {receiver: duty}
+receivers:
+- {name: duty}
+- {name: lead, on_failure: {receiver: backup}, log_configs: [{}]}
+- {name: backup}
+- {name: ann, log_configs: [{}]}
+- {name: bob, log_configs: [{}]}
+- {name: all, log_configs: [{}]}
+- {name: expert, log_configs: [{}]}
+";
+    const EXTENSIONS: &str = "
+people: [{name: ann, via: {push: ann}}, {name: bob, via: {push: bob}}]
+schedules:
+- {name: db, location: UTC, fallback: all,
+   rotations: [{from: '1970-01-01T00:00', every: 1d, people: [ann, bob]}]}
+escalations: [{receiver: duty, steps: [{after: 10m, receiver: lead}]}]
+receivers:
+- {name: duty, on_call: {schedule: db, via: push}}
+- {name: backup, on_call: {schedule: db, via: push, next: true}}
+";
+
+    #[test]
+    fn each_recipient_is_listed_with_its_path() {
+        let text = join_extensions(MAIN.as_bytes(), "more.yml", EXTENSIONS.as_bytes());
+        let config = load(&text, &ORIGIN, &RULES).expect("it loads");
+        let (overrides, responders) = (Overrides::default(), [Arc::from("expert")]);
+        let recipients = config.recipients([config.tree.root()]).with_responders(&responders);
+        let now = When::At(config.roster(&overrides), Timestamp::EPOCH);
+        let describe = |Recipient { name, path, origin }| format!("{name} {path:?} {origin}");
+        assert_eq!(
+            Vec::from_iter(recipients.clone().list(now).map(describe)),
+            [
+                "duty Own duty",
+                "lead Step lead",
+                "expert Responder expert",
+                "ann OnCall duty",
+                "backup Fallback lead",
+                "bob Fallback lead",
+            ]
+        );
+        for (name, is_notified, can_be) in [
+            ("ann", true, true),
+            ("expert", true, true),
+            ("bob", false, true),
+            ("all", false, true),
+            ("backup", false, false),
+        ] {
+            assert_eq!(recipients.clone().notifies(name, now), is_notified, "{name}");
+            assert_eq!(recipients.clone().notifies(name, When::Ever), can_be, "{name}");
+            assert_eq!(recipients.clone().can_notify(name), can_be, "{name}");
+        }
+    }
+}
