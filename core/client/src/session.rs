@@ -23,7 +23,6 @@ use crate::{
     request,
     secret::MASK,
     secret_cache::{Exclusive, SecretCache},
-    smtp::is_login_refused,
 };
 
 /// Maximum bytes of a receiver's response that the event loop processes inline.
@@ -287,11 +286,7 @@ impl HttpSession {
     fn on_transport_error(&self, sender: &Sender<'_>, error: &SendError) -> Outcome {
         // An SMTP session's error already names the operation and has its secrets redacted.
         let Some(request) = &self.request else {
-            // Refused logins are paused, which makes a retry safe.
-            return match error.kind {
-                SendErrorKind::Invalid if !is_login_refused(error) => fail(error),
-                _ => retry(error),
-            };
+            return if error.kind == SendErrorKind::Invalid { fail(error) } else { retry(error) };
         };
         let mut message = self.hidden.hide(&error.message);
         let mut cause = Cause::RequestError;

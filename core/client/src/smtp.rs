@@ -125,6 +125,10 @@ pub const TRY_LATER: &str = "try-later";
 /// own code is not used, since 502 to 504 would be taken for an outage.
 pub(crate) const ALL_REFUSED: u16 = 550;
 
+/// The status of a session whose login the server has refused permanently, with any code.
+#[doc(hidden)]
+pub const LOGIN_REFUSED: u16 = 535;
+
 /// The status of a session whose message exceeds the server's maximum size (RFC 1870).
 #[doc(hidden)]
 pub const TOO_LARGE: u16 = 552;
@@ -609,11 +613,15 @@ impl Session {
     fn refuse(&mut self, stage: &Stage, reply: &Reply) {
         if self.result.is_none() {
             let text = format!("{} {}", reply.code, reply.text());
-            let mut error = self.error(&stage.operation(), &text);
-            if is_permanent(reply.code) {
-                error.kind = SendErrorKind::Invalid;
-            }
-            self.result = Some(Err(error));
+            let error = self.error(&stage.operation(), &text);
+            self.result = Some(match stage {
+                _ if !is_permanent(reply.code) => Err(error),
+                Stage::Auth(_) => {
+                    let body = error.message.into_bytes();
+                    Ok(HttpResponse { status: LOGIN_REFUSED, headers: Vec::new(), body })
+                }
+                _ => Err(SendError { kind: SendErrorKind::Invalid, ..error }),
+            });
         }
         // A server that replied 421 is closing the connection, so QUIT is not sent.
         if reply.code != 421 {
@@ -662,12 +670,6 @@ fn dot_stuffed(content: &[u8]) -> Vec<u8> {
 /// Returns whether a reply code is a permanent failure, which must not be retried.
 const fn is_permanent(code: u16) -> bool {
     code >= 500
-}
-
-/// Returns whether a session ended because the server rejected the credentials.
-pub fn is_login_refused(error: &SendError) -> bool {
-    let is_auth = |it: &Mechanism| error.message.starts_with(&format!("{} auth: ", it.as_str()));
-    error.kind == SendErrorKind::Invalid && Mechanism::ALL.iter().any(is_auth)
 }
 
 /// Returns whether a host is local, so that traffic to it cannot be intercepted.

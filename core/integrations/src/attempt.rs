@@ -336,13 +336,12 @@ impl Attempt {
     /// Records the login result of a mail session. Returns whether the session is to be repeated
     /// with a new access token, since a token can be revoked before it expires.
     fn learn_from_login(&mut self, job: &Job, fed: &SessionInput) -> bool {
-        let refusal = match fed {
-            SessionInput::Sent(Ok(_)) if self.is_mailing => None,
-            SessionInput::Sent(Err(error)) if self.is_mailing && smtp::is_login_refused(error) => {
-                Some(&*error.message)
-            }
-            _ => return false,
-        };
+        let SessionInput::Sent(Ok(response)) = fed else { return false };
+        if !self.is_mailing {
+            return false;
+        }
+        let is_refused = response.status == smtp::LOGIN_REFUSED;
+        let refusal = is_refused.then(|| String::from_utf8_lossy(&response.body));
         if refusal.is_some() && self.session.token.is_some() {
             self.session.forget_token(&job.sender());
             if !core::mem::replace(&mut self.has_replaced_token, true) {
@@ -351,7 +350,7 @@ impl Attempt {
         }
         if let Some(login) = self.login(job) {
             let session = &mut self.session;
-            session.remember(login.record(refusal, &session.memory, session.now));
+            session.remember(login.record(refusal.as_deref(), &session.memory, session.now));
         }
         false
     }

@@ -380,8 +380,11 @@ fn recipients(
 
 /// Ends an attempt with the result of its session, and stores who still needs the mail.
 fn conclude(context: &AttemptContext<'_>, response: &HttpResponse) -> NextAction {
-    if response.status == smtp::TOO_LARGE {
-        return fail(String::from_utf8_lossy(&response.body)).into();
+    match response.status {
+        smtp::TOO_LARGE => return fail(String::from_utf8_lossy(&response.body)).into(),
+        // Refused logins are paused, which makes a retry safe.
+        smtp::LOGIN_REFUSED => return retry(String::from_utf8_lossy(&response.body)).into(),
+        _ => {}
     }
     let values = |header: &'static str| {
         response.headers.iter().filter(move |(name, _)| name == header).map(|(_, value)| &**value)

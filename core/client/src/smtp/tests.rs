@@ -94,7 +94,14 @@ fn log_in(
 
 #[track_caller]
 fn text(result: Result<HttpResponse, SendError>) -> String {
-    let error = result.expect_err("a failure");
+    let error = match result {
+        Ok(HttpResponse { status: LOGIN_REFUSED, body, .. }) => {
+            let message = String::from_utf8(body).expect("UTF-8");
+            assert!(message.contains(" auth: "), "only a login has that status: {message}");
+            SendError { kind: SendErrorKind::Invalid, message }
+        }
+        other => other.expect_err("a failure"),
+    };
     // A 5xx reply must not be retried.
     let is_final = error.message.split(": ").nth(1).is_some_and(|code| {
         code.starts_with('5') && code.bytes().take(3).all(|b| b.is_ascii_digit())

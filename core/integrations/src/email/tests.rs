@@ -200,8 +200,12 @@ fn a_refused_login_is_not_repeated_at_once() {
         ..config()
     };
     let refused = || {
-        let message = "PLAIN auth: 535 5.7.8 no".into();
-        SessionInput::Sent(Err(SendError { kind: SendErrorKind::Invalid, message }))
+        let body = "PLAIN auth: 535 5.7.8 no".into();
+        SessionInput::Sent(Ok(HttpResponse {
+            status: smtp::LOGIN_REFUSED,
+            headers: Vec::new(),
+            body,
+        }))
     };
     let job = of(login("s3cret"), [firing("A")].into());
     let at = |secs: i64| Timestamp::from_parts(1_709_260_000 + secs, 0);

@@ -145,8 +145,12 @@ impl Bench {
     }
 
     fn refuse_login(&mut self) {
-        let message = "PLAIN auth: 535 5.7.8 no".into();
-        self.respond(Err(SendError { kind: SendErrorKind::Invalid, message }));
+        let body = "PLAIN auth: 535 5.7.8 no".into();
+        self.respond(Ok(HttpResponse {
+            status: campana_client::smtp::LOGIN_REFUSED,
+            headers: Vec::new(),
+            body,
+        }));
     }
 
     /// Issues an access token, and rotates the refresh token to `r{number}`.
