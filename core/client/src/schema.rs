@@ -44,48 +44,59 @@ pub struct Context<'a> {
     pub mode: Mode,
     /// The base directory of relative paths.
     pub directory: &'a str,
-    /// Warnings about suspicious but valid settings.
-    pub warnings: RefCell<Vec<Warning>>,
-    /// The subset of the warnings that imply missed notifications.
-    #[doc(hidden)]
-    pub untold: RefCell<Vec<Warning>>,
-    /// The subset of those for which `check-config` fails.
-    #[doc(hidden)]
-    pub failures: RefCell<Vec<Warning>>,
+    warnings: RefCell<Vec<(Warning, Harm)>>,
+}
+
+/// What follows if a warning is ignored.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Harm {
+    /// The setting is suspicious.
+    Unclear,
+    /// Notifications can be missed. `check-config --strict` fails.
+    MissesNotifications,
+    /// One of campana's own settings is certain to lose notifications. `check-config` fails,
+    /// although a server loads the file.
+    FailsCheck,
 }
 
 impl<'a> Context<'a> {
     /// Creates a context without warnings.
     pub const fn new(mode: Mode, directory: &'a str) -> Self {
-        let untold = RefCell::new(Vec::new());
-        let failures = RefCell::new(Vec::new());
-        Self { mode, directory, warnings: RefCell::new(Vec::new()), untold, failures }
+        Self { mode, directory, warnings: RefCell::new(Vec::new()) }
+    }
+
+    /// Returns the warnings that have at least some harm, in the order in which they were found.
+    #[doc(hidden)]
+    pub fn warnings(&self, least: Harm) -> Vec<Warning> {
+        let all = self.warnings.borrow();
+        all.iter().filter(|(_, harm)| *harm >= least).map(|(warning, _)| warning.clone()).collect()
+    }
+
+    /// Records a warning with its harm.
+    #[doc(hidden)]
+    pub fn record(&self, problem: Problem, harm: Harm) {
+        self.warnings.borrow_mut().push((Warning(problem), harm));
     }
 
     /// Records a warning.
     pub fn warn(&self, at: &Cursor<'_>, text: impl Into<String>) {
-        self.warnings.borrow_mut().push(Warning(at.problem(text)));
+        self.record(at.problem(text), Harm::Unclear);
     }
 
     /// Records a warning about a value that Alertmanager cannot use. A rollback check lists it.
     pub fn warn_incompatible(&self, at: &Cursor<'_>, text: impl Into<String>) {
-        let problem = Problem { kind: ProblemKind::Incompatible, ..at.problem(text) };
-        self.warnings.borrow_mut().push(Warning(problem));
+        self.record(Problem { kind: ProblemKind::Incompatible, ..at.problem(text) }, Harm::Unclear);
     }
 
     /// Records a warning about a setting that causes missed notifications.
     pub fn warn_missed_notifications(&self, at: &Cursor<'_>, text: impl Into<String>) {
-        let warning = Warning(at.problem(text));
-        self.untold.borrow_mut().push(warning.clone());
-        self.warnings.borrow_mut().push(warning);
+        self.record(at.problem(text), Harm::MissesNotifications);
     }
 
-    /// Records a warning for which `check-config` fails, although a server loads the file. It is
-    /// for campana's own settings that are certain to lose notifications.
+    /// Records a warning for which `check-config` fails.
     pub fn fail_check(&self, at: &Cursor<'_>, text: impl Into<String>) {
-        let text = text.into();
-        self.failures.borrow_mut().push(Warning(at.problem(&text)));
-        self.warn_missed_notifications(at, text);
+        self.record(at.problem(text), Harm::FailsCheck);
     }
 
     /// Resolves a path relative to the configuration's directory.

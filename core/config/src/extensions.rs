@@ -28,6 +28,7 @@ pub(super) use self::{
     text::{Texts, split, tag_as_extensions_file, take_extensions_file_tag},
 };
 
+use campana_client::schema::Harm;
 use campana_client::schema::{Context, Warning, keys};
 use campana_labels::Mode;
 use campana_model::on_call::{
@@ -191,8 +192,9 @@ pub(super) fn read(
         if !problems.is_empty() {
             return Err(problems);
         }
-        let (warnings, missed) = (context.warnings.into_inner(), context.untold.into_inner());
-        let failures = context.failures.into_inner();
+        let [warnings, missed, failures] =
+            [Harm::Unclear, Harm::MissesNotifications, Harm::FailsCheck]
+                .map(|least| context.warnings(least));
         Ok(File { document: Some(root), warnings, missed, failures, ..file })
     })
     .map_err(|mut problems: Vec<Problem>| {

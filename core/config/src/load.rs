@@ -4,6 +4,7 @@ use alloc::{borrow::ToOwned as _, sync::Arc, vec::Vec};
 use core::cell::RefCell;
 
 use campana_base::hash::config_hash;
+use campana_client::schema::Harm;
 use campana_client::schema::{Context, join};
 use campana_model::on_call::Overrides;
 use campana_yaml::{Abort, Cursor, Log, Node, Problem};
@@ -265,12 +266,12 @@ impl Loader<'_> {
         }
         extensions.compare(&root);
         let mut config =
-            resolve::resolve(&mut file, &mut extensions, rules, context.warnings.into_inner())?;
+            resolve::resolve(&mut file, &mut extensions, rules, context.warnings(Harm::Unclear))?;
         extensions.warn_of_shifts(config.roster(&Overrides::default()));
-        config.untold = context.untold.into_inner();
+        config.untold = context.warnings(Harm::MissesNotifications);
         config.warnings.append(&mut extensions.warnings);
         config.untold.append(&mut extensions.missed);
-        config.failures = context.failures.into_inner();
+        config.failures = context.warnings(Harm::FailsCheck);
         config.failures.append(&mut extensions.failures);
         extensions
             .document

@@ -2,6 +2,7 @@
 
 use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 
+use campana_client::schema::Harm;
 use campana_client::{
     egress::Range,
     header::is_token,
@@ -83,9 +84,7 @@ pub(super) fn read(
                 "no grant names the user {}; correct the name, or add a grant",
                 quote(&token.user)
             );
-            let warning = Warning(at.problem("user", text));
-            context.untold.borrow_mut().push(warning.clone());
-            context.warnings.borrow_mut().push(warning);
+            context.record(at.problem("user", text), Harm::MissesNotifications);
         }
     }
     Ok(rules)
@@ -325,7 +324,7 @@ fn check_group(
     } else {
         return Ok(());
     };
-    context.warnings.borrow_mut().push(Warning(problem(warning)));
+    context.record(problem(warning), Harm::Unclear);
     Ok(())
 }
 
