@@ -68,7 +68,7 @@ struct Compiled {
     prefix: Option<Box<str>>,
     /// Minimum length of a match in bytes.
     min_len: usize,
-    /// The [required literals](required), if neither `prefix` nor `matching` has them all.
+    /// The [required literals](required), if neither `prefix` nor `matching` has them.
     required: Box<[u8]>,
     matching: Matching,
 }
@@ -80,9 +80,9 @@ enum Matching {
     Open { min_len: usize, newline: bool },
     /// The whole value is one of many names.
     Names(Names),
-    /// The value matches the [tokens](wildcard::tokens) in `required`. The first unusual value
-    /// compiles the program.
-    Wildcard(OnceBox<Program>),
+    /// The value matches these [tokens](wildcard::tokens). The first unusual value compiles the
+    /// program.
+    Wildcard { tokens: Box<[u8]>, program: OnceBox<Program> },
     /// Any other anchored expression.
     Program(Program),
     /// An unanchored expression, with its groups.
@@ -121,7 +121,7 @@ impl Regex {
     pub(super) fn is_large(&self) -> bool {
         self.0.compiled.get().is_some_and(|it| match &it.matching {
             Matching::Open { .. } => false,
-            Matching::Wildcard(program) => program.get().is_some(),
+            Matching::Wildcard { program, .. } => program.get().is_some(),
             Matching::Words(words) => words.len() > 2,
             Matching::Names(_) | Matching::Program(_) | Matching::Search(_) => true,
         })
@@ -170,7 +170,7 @@ impl Regex {
     /// Returns whether an anchored expression matches the whole of `value`, or whether an
     /// unanchored one matches somewhere in it. `value` is UTF-8.
     pub fn is_match(&self, value: &[u8]) -> bool {
-        let Compiled { prefix, min_len, required, matching, .. } = self.compiled();
+        let Compiled { prefix, min_len, matching, .. } = self.compiled();
         let prefix = prefix.as_deref().unwrap_or("").as_bytes();
         let run = |it: &Program| core::str::from_utf8(value).is_ok_and(|value| it.is_match(value));
         match matching {
@@ -183,12 +183,11 @@ impl Regex {
             Matching::Names(names) => {
                 core::str::from_utf8(value).is_ok_and(|value| names.contains(value))
             }
-            Matching::Wildcard(program) => {
-                wildcard::is_match(required, value).unwrap_or_else(|| {
+            Matching::Wildcard { tokens, program } => wildcard::is_match(tokens, value)
+                .unwrap_or_else(|| {
                     let compile = || wildcard_program(&self.0.pattern).into();
                     value.starts_with(prefix) && run(program.get_or_init(compile))
-                })
-            }
+                }),
             Matching::Program(it) => {
                 value.len() >= *min_len && value.starts_with(prefix) && run(it)
             }
@@ -219,7 +218,11 @@ impl Regex {
 
     /// Returns the literals that the values of an anchored expression contain: one of each choice.
     pub(super) fn required(&self) -> impl Iterator<Item = required::Choice<'_>> {
-        required::choices(&self.compiled().required)
+        let Compiled { required, matching, .. } = self.compiled();
+        required::choices(match matching {
+            Matching::Wildcard { tokens, .. } => tokens,
+            _ => required,
+        })
     }
 
     /// Returns the group names in order; the first entry is the whole match.
@@ -278,13 +281,17 @@ impl Compiled {
             Plan::Engine => match (Names::read(pattern), &parsed) {
                 (Some(names), _) => Matching::Names(names),
                 (None, Some(it)) => Matching::Program(build(&anchor(pattern), it, program)?),
-                (None, None) => Matching::Wildcard(OnceBox::new()),
+                (None, None) => Matching::Wildcard {
+                    tokens: wildcard::tokens(pattern),
+                    program: OnceBox::new(),
+                },
             },
         };
         let required = match (&matching, &parsed) {
-            (Matching::Open { .. }, _) => Box::default(),
+            (Matching::Open { .. } | Matching::Wildcard { .. }, _) => Box::default(),
             (Matching::Words(words), _) if words.len() <= REGEX_LITERALS_MAX => Box::default(),
             (_, Some(parsed)) => required::extract(&parsed.hir),
+            // A single name with escaped dots, which was not parsed either.
             (_, None) => wildcard::tokens(pattern),
         };
         let groups = parsed.map_or_else(|| [None].into(), |parsed| parsed.groups.into());

@@ -204,8 +204,11 @@ impl Table {
             return self.find(labels, now, slots);
         }
         match known {
+            // The memo has only a filter of their slots, so the index must name them all again.
             Matches::Several(_) => self.tiers.candidates(labels, 0, slots),
+            // No silence has changed since the memo, which has the whole answer.
             _ if version == self.version => slots.clear(),
+            // Only the silences that have changed since can add to its answer.
             _ => self.tiers.candidates(labels, version, slots),
         }
         if let Matches::One(slot) = known
@@ -217,6 +220,7 @@ impl Table {
             let Some(Stored { silence, indexed_in: Some(since) }) = self.silences.get(*slot) else {
                 return false;
             };
+            // A slot that was written after the memo can hold another silence, or other matchers.
             let known = known.contains(*slot).filter(|_| since.get() <= version);
             known.unwrap_or_else(|| silence.matches(labels))
         });

@@ -7,6 +7,7 @@ use campana_snapshot::noise::NIGHT;
 use campana_storage::history::Gap;
 use maud::{Markup, PreEscaped, html};
 
+use super::lanes::LaneNotification;
 use super::{
     firings,
     lanes::{Lane, Lanes},
@@ -175,7 +176,7 @@ fn show(
     let class = ["crit", "warn", "info", "info"][lane.rank];
     // Overlapping marks are merged, because a shifted one would show a wrong time.
     let mut marks: Vec<Mark<'_>> = Vec::new();
-    for (at, receiver, is_delivered) in &lane.notifications {
+    for LaneNotification { at, receiver, is_delivered } in &lane.notifications {
         let x = place(*at);
         let id = if *is_delivered { mark_of(receivers, receiver) } else { FAILED };
         let mark = Mark { x, id, at: *at, receiver, others: 0 };
@@ -221,7 +222,7 @@ fn show(
                     }
                 }
             }
-            span.n { (lane.notifications.iter().filter(|it| it.2).count()) }
+            span.n { (lane.notifications.iter().filter(|sent| sent.is_delivered).count()) }
         }
     }
 }

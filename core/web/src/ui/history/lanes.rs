@@ -37,6 +37,12 @@ const ON_CALL_EVENTS_MAX: usize = 3;
 /// Maximum rows in the history timeline.
 pub(crate) const HISTORY_LANES_MAX: usize = 100;
 
+/// A time as history has it: in microseconds since 1970.
+type Micros = i64;
+
+/// An alert, by its index in [`RecordedHistory::alerts`].
+type AlertIndex = u32;
+
 /// The rows of the timeline.
 pub(super) struct Lanes<'a> {
     /// The first lanes, the most severe first, and the number of the others.
@@ -46,28 +52,52 @@ pub(super) struct Lanes<'a> {
     pub(super) receivers: Vec<String>,
 }
 
-/// The alerts that are notified together, over time. Times are in microseconds.
+/// The alerts that are notified together, over time.
 pub(super) struct Lane<'a> {
     pub(super) labels: Labels,
     pub(super) rank: usize,
     /// When an alert fired, within the period.
-    pub(super) fired: Vec<(i64, i64)>,
+    pub(super) fired: Vec<(Micros, Micros)>,
     /// When the first of them really started, which may be before the period.
-    starts_at: i64,
-    alerts: BTreeSet<u32>,
+    starts_at: Micros,
+    alerts: BTreeSet<AlertIndex>,
     /// How many of them fire at the end of the period.
     firing: usize,
     /// The link to the page of its first firing.
     first_link: String,
     /// Its alerts' subject, without the labels that all lanes share.
     subject: String,
-    silenced_alerts: BTreeSet<u32>,
+    silenced_alerts: BTreeSet<AlertIndex>,
     /// From when until when one was silenced, and by whom.
-    pub(super) silenced: BTreeMap<(i64, i64), String>,
-    /// Its escalation steps and acknowledgement events: when, what, and for how many alerts.
-    on_call: Vec<(i64, String, usize)>,
-    /// The notifications: when, to which receiver, and whether they were delivered.
-    pub(super) notifications: Vec<(i64, Cow<'a, str>, bool)>,
+    pub(super) silenced: BTreeMap<(Micros, Micros), String>,
+    on_call: Vec<OnCallEvent>,
+    pub(super) notifications: Vec<LaneNotification<'a>>,
+}
+
+/// An escalation step, or the start or end of an acknowledgement.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct OnCallEvent {
+    at: Micros,
+    text: String,
+    /// The number of the lane's alerts that it concerns.
+    alerts: usize,
+}
+
+/// A notification with alerts of a lane.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct LaneNotification<'a> {
+    pub(super) at: Micros,
+    pub(super) receiver: Cow<'a, str>,
+    pub(super) is_delivered: bool,
+}
+
+/// The place of a lane among the others: the most severe first, and then the earliest.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct LaneOrder {
+    severity_rank: usize,
+    first_fired_at: Micros,
+    /// The lanes are numbered in the order in which they are found.
+    number: usize,
 }
 
 /// The totals of a period.
@@ -86,12 +116,13 @@ pub(super) struct Totals {
 pub(super) struct Selection<'a> {
     history: &'a RecordedHistory,
     filters: &'a Filters,
-    period: (i64, i64),
+    since: Micros,
+    until: Micros,
     /// Whether each alert of `history` passes the filters.
     chosen: Vec<bool>,
     episodes: Vec<Episode>,
     /// The notifications of the period, delivered or not, with their times.
-    notifications: Vec<(i64, &'a NotificationRecord)>,
+    notifications: Vec<(Micros, &'a NotificationRecord)>,
     acknowledgements: Vec<AcknowledgementEvent>,
     is_filtered: bool,
 }
@@ -104,48 +135,54 @@ impl<'a> Selection<'a> {
         filters: &'a Filters,
     ) -> Self {
         let (since, until) = history_filter.span();
-        let finds = |alert: usize, annotations: &Labels| {
-            let (labels, _) = &history.alerts[alert];
+        let is_found = |alert: AlertIndex, annotations: &Labels| {
+            let labels = labels_of(history, alert);
             history_filter.matches(labels)
                 && filters.finds(labels, annotations)
                 && filters.admits_fingerprint(labels)
         };
-        let mut chosen =
-            Vec::from_iter((0..history.alerts.len()).map(|it| finds(it, &Labels::empty())));
+        // An alert is chosen by its labels, or by the annotations of one of its firings.
+        let all = (0..).take(history.alerts.len());
+        let mut chosen = Vec::from_iter(all.map(|alert| is_found(alert, &Labels::empty())));
         let mut episodes = history.problems(history_filter);
-        episodes.retain(|it| finds(it.alert as usize, &history.annotation_set(it.words)));
+        episodes.retain(|&Episode { alert, words: annotations, .. }| {
+            is_found(alert, &history.annotation_set(annotations))
+        });
         episodes.iter().for_each(|episode| chosen[episode.alert as usize] = true);
         let is_filtered = !history_filter.matchers.is_empty()
             || filters.has_recipient()
             || chosen.contains(&false);
 
-        let is_its =
+        let is_to_recipient =
             |sent: &NotificationRecord| filters.admits_notification(cx.view, history, sent);
         let events = history.events.iter().filter(|event| (since..=until).contains(&event.at));
         let notifications = events.filter_map(|event| match event.what {
-            EventKind::Told(index) => Some((event.at, &history.told[index as usize])),
+            EventKind::Told(index) => Some((event.at, notification(history, index))),
             _ => None,
         });
+        // A notification without alerts passes no filter about alerts.
         let has_chosen = |sent: &NotificationRecord| {
-            let alerts = history.notified_alerts(sent);
-            alerts.is_empty() && !is_filtered || alerts.iter().any(|it| chosen[it.0 as usize])
+            let mut alerts = alerts_of(history, sent).peekable();
+            (alerts.peek().is_none() && !is_filtered) || alerts.any(|alert| chosen[alert as usize])
         };
-        let notifications =
-            Vec::from_iter(notifications.filter(|(_, it)| is_its(it) && has_chosen(it)));
+        let notifications = Vec::from_iter(
+            notifications.filter(|(_, sent)| is_to_recipient(sent) && has_chosen(sent)),
+        );
         if filters.has_recipient() {
-            let failed = notifications.iter().filter(|(_, sent)| !sent.error.is_empty());
-            let failed = failed.flat_map(|(_, sent)| history.notified_alerts(sent)).map(|it| it.0);
-            let failed: BTreeSet<u32> = failed.collect();
-            episodes.retain_mut(|episode| {
-                episode.told.retain(|index| is_its(&history.told[*index as usize]));
-                !episode.told.is_empty() || episode.failed > 0 && failed.contains(&episode.alert)
+            // A firing stays if it was sent to the recipient, even if every attempt has failed.
+            let failed = notifications.iter().filter(|(_, sent)| !is_delivered(sent));
+            let failed = BTreeSet::from_iter(failed.flat_map(|(_, sent)| alerts_of(history, sent)));
+            episodes.retain_mut(|Episode { alert, told: delivered, failed: failures, .. }| {
+                delivered.retain(|index| is_to_recipient(notification(history, *index)));
+                !delivered.is_empty() || (*failures > 0 && failed.contains(alert))
             });
         }
         let acknowledgements = history.acknowledgement_events(history_filter);
         Self {
             history,
             filters,
-            period: (since, until),
+            since,
+            until,
             chosen,
             episodes,
             notifications,
@@ -159,29 +196,31 @@ impl<'a> Selection<'a> {
         self.episodes
     }
 
-    /// Returns the position of each alert's lane, the most severe first, and the number of lanes.
-    fn positions(
+    /// Returns the row of each alert's lane, by the alert's index, and the number of lanes.
+    fn rows(
         &self,
-        labels_of_lane: &mut dyn FnMut(u32) -> Labels,
+        labels_of_lane: &mut dyn FnMut(AlertIndex) -> Labels,
     ) -> (Vec<Option<u32>>, usize) {
+        // First each alert gets the number of its lane. Once all are sorted, that becomes its row.
         let mut by_alert = alloc::vec![None; self.history.alerts.len()];
-        // The rank, the first firing and the number of each lane.
         let (mut order, mut by_labels) = (Vec::new(), Map::new());
         for &Episode { alert, starts_at, .. } in &self.episodes {
             let number = *by_alert[alert as usize].get_or_insert_with(|| {
                 *by_labels.get_or_insert_with(xxh64(labels_of_lane(alert).as_bytes()), || {
-                    order.push((SEVERITIES.len() - 1, i64::MAX, order.len()));
-                    order.len() as u32 - 1
+                    let (severity_rank, number) = (SEVERITIES.len() - 1, order.len());
+                    order.push(LaneOrder { severity_rank, first_fired_at: Micros::MAX, number });
+                    number as u32
                 })
             });
-            let (rank, first, _) = &mut order[number as usize];
-            *rank = rank_of(severity_of(&self.history.alerts[alert as usize].0)).min(*rank);
-            *first = starts_at.max(self.period.0).min(*first);
+            let lane = &mut order[number as usize];
+            let rank = rank_of(severity_of(labels_of(self.history, alert)));
+            lane.severity_rank = lane.severity_rank.min(rank);
+            lane.first_fired_at = lane.first_fired_at.min(starts_at.max(self.since));
         }
         order.sort_unstable();
-        let mut positions = alloc::vec![0; order.len()];
-        (0..).zip(&order).for_each(|(position, (.., number))| positions[*number] = position);
-        by_alert.iter_mut().flatten().for_each(|lane| *lane = positions[*lane as usize]);
+        let mut row_by_number = alloc::vec![0; order.len()];
+        (0..).zip(&order).for_each(|(row, lane)| row_by_number[lane.number] = row);
+        by_alert.iter_mut().flatten().for_each(|lane| *lane = row_by_number[*lane as usize]);
         (by_alert, order.len())
     }
 
@@ -190,53 +229,51 @@ impl<'a> Selection<'a> {
         let history = self.history;
         let (mut grouping, mut packed, mut routes) =
             (GroupingLabels::default(), Vec::new(), Vec::new());
-        let mut labels_of_lane = |alert: u32| {
-            let (labels, _) = &history.alerts[alert as usize];
+        let mut labels_of_lane = |alert: AlertIndex| {
+            let labels = labels_of(history, alert);
             routes.clear();
             cx.view.config.tree.matches(labels, &mut routes);
             grouping.pack(cx.view, &routes.as_slice().into(), labels, &mut packed);
             Labels::from_packed(&packed)
         };
-        let (positions, count) = self.positions(&mut labels_of_lane);
-        let position = |alert: u32| positions[alert as usize].map(|it| it as usize);
+        let (rows, count) = self.rows(&mut labels_of_lane);
+        let row_of = |alert: AlertIndex| rows[alert as usize].map(|row| row as usize);
         let mut lanes = BTreeMap::new();
         for episode in &self.episodes {
-            if let Some(index) = position(episode.alert).filter(|it| *it < HISTORY_LANES_MAX) {
-                let lane = lanes.entry(index).or_insert_with(|| {
+            if let Some(row) = row_of(episode.alert).filter(|row| *row < HISTORY_LANES_MAX) {
+                let lane = lanes.entry(row).or_insert_with(|| {
                     let link =
-                        episode_link(cx, history, episode, Timestamp::from_micros(self.period.1));
+                        episode_link(cx, history, episode, Timestamp::from_micros(self.until));
                     Lane::new(labels_of_lane(episode.alert), link)
                 });
-                lane.add(history, episode, self.period);
+                lane.add(history, episode, (self.since, self.until));
             }
         }
         let mut lanes = Vec::from_iter(lanes.into_values());
         let common = Vec::from_iter(lanes.iter().map(|lane| {
-            let all = lane.alerts.iter().map(|it| &history.alerts[*it as usize].0);
+            let all = lane.alerts.iter().map(|alert| labels_of(history, *alert));
             let example = all.clone().next().unwrap_or(&lane.labels);
             subjects::common(&shared_labels(all), example, &lane.labels)
         }));
         let subjects = subjects::of_rows(&Vec::from_iter(&common));
         lanes.iter_mut().zip(subjects).for_each(|(lane, subject)| lane.subject = subject);
-        let count_in = |index: usize, alerts: &mut dyn Iterator<Item = u32>| {
-            alerts.filter(|it| position(*it) == Some(index)).count()
+        let count_in = |row: usize, alerts: &mut dyn Iterator<Item = AlertIndex>| {
+            alerts.filter(|alert| row_of(*alert) == Some(row)).count()
         };
         let mut receivers: BTreeMap<_, usize> = BTreeMap::new();
-        for (at, sent) in &self.notifications {
-            let (alerts, receiver) = (history.notified_alerts(sent), history.text(sent.receiver));
-            for index in BTreeSet::from_iter(alerts.iter().filter_map(|it| position(it.0))) {
+        for &(at, sent) in &self.notifications {
+            let receiver = history.text(sent.receiver);
+            for row in BTreeSet::from_iter(alerts_of(history, sent).filter_map(row_of)) {
                 *receivers.entry(receiver.clone()).or_default() += 1;
-                let Some(lane) = lanes.get_mut(index) else { continue };
+                let Some(lane) = lanes.get_mut(row) else { continue };
                 if history.text(sent.reason) == ESCALATION_REASON {
                     let text =
                         format!("escalated to {}", people::name(&receiver, history.duty(sent)));
-                    lane.on_call.push((
-                        *at,
-                        text,
-                        count_in(index, &mut alerts.iter().map(|it| it.0)),
-                    ));
+                    let alerts = count_in(row, &mut alerts_of(history, sent));
+                    lane.on_call.push(OnCallEvent { at, text, alerts });
                 }
-                lane.notifications.push((*at, receiver.clone(), sent.error.is_empty()));
+                let (receiver, is_delivered) = (receiver.clone(), is_delivered(sent));
+                lane.notifications.push(LaneNotification { at, receiver, is_delivered });
             }
         }
         for event in &self.acknowledgements {
@@ -245,15 +282,17 @@ impl<'a> Selection<'a> {
                 true => format!("acknowledgement of {author} ended"),
                 false => format!("acknowledged by {author}"),
             };
-            let indexes = BTreeSet::from_iter(event.alerts.iter().filter_map(|it| position(*it)));
-            for index in indexes.range(..HISTORY_LANES_MAX) {
-                let count = count_in(*index, &mut event.alerts.iter().copied());
-                lanes[*index].on_call.push((event.at.as_micros(), text.clone(), count));
+            let rows = BTreeSet::from_iter(event.alerts.iter().copied().filter_map(row_of));
+            for &row in rows.range(..HISTORY_LANES_MAX) {
+                let (at, alerts) =
+                    (event.at.as_micros(), count_in(row, &mut event.alerts.iter().copied()));
+                lanes[row].on_call.push(OnCallEvent { at, text: text.clone(), alerts });
             }
         }
         for lane in &mut lanes {
             lane.on_call.sort();
-            lane.on_call.dedup_by(|later, earlier| later.1 == earlier.1);
+            // Each round of an escalation has the same text, which the summary needs only once.
+            lane.on_call.dedup_by(|later, earlier| later.text == earlier.text);
             lane.notifications.sort_unstable();
             lane.fired.sort_unstable();
         }
@@ -267,11 +306,11 @@ impl<'a> Selection<'a> {
         let receivers = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
         let mut integrations = receivers.flat_map(|receiver| &receiver.integrations);
         let mut totals = Totals {
-            alerts: self.episodes.iter().map(|it| it.alert).collect::<BTreeSet<u32>>().len(),
-            counts_pages: integrations.any(|it| pagers().any(|kind| kind == it.name)),
+            alerts: BTreeSet::from_iter(self.episodes.iter().map(|episode| episode.alert)).len(),
+            counts_pages: integrations.any(|own| pagers().any(|kind| kind == own.name)),
             ..Totals::default()
         };
-        for (at, sent) in self.notifications.iter().filter(|(_, sent)| sent.error.is_empty()) {
+        for (at, sent) in self.notifications.iter().filter(|(_, sent)| is_delivered(sent)) {
             totals.notifications += 1;
             totals.late += usize::from(sent.delay() > LATE);
             let integration = self.history.text(sent.integration);
@@ -285,8 +324,8 @@ impl<'a> Selection<'a> {
 
     /// Returns the noise report. Unused silences and routes are known only without filters.
     pub(super) fn report(&self, cx: Context<'_>) -> Report {
-        let period = (Timestamp::from_micros(self.period.0), Timestamp::from_micros(self.period.1));
-        let is_chosen = |alert: u32| self.chosen[alert as usize];
+        let period = (Timestamp::from_micros(self.since), Timestamp::from_micros(self.until));
+        let is_chosen = |alert: AlertIndex| self.chosen[alert as usize];
         let is_counted = |sent: &NotificationRecord| {
             self.filters.admits_notification(cx.view, self.history, sent)
         };
@@ -300,7 +339,7 @@ impl<'a> Selection<'a> {
         )
         .with_people(self.history, Some(&cx.view.config), &is_chosen, &is_counted);
         // A firing whose delivery to the recipient failed may have reached somebody else.
-        report.rows.retain(|it| !self.filters.has_recipient() || !it.receiver.is_empty());
+        report.rows.retain(|row| !self.filters.has_recipient() || !row.receiver.is_empty());
         if self.is_filtered {
             return report;
         }
@@ -314,7 +353,7 @@ impl Lane<'_> {
             labels,
             rank: SEVERITIES.len() - 1,
             fired: Vec::new(),
-            starts_at: i64::MAX,
+            starts_at: Micros::MAX,
             alerts: BTreeSet::new(),
             firing: 0,
             first_link,
@@ -326,9 +365,14 @@ impl Lane<'_> {
         }
     }
 
-    fn add(&mut self, history: &RecordedHistory, episode: &Episode, (since, until): (i64, i64)) {
+    fn add(
+        &mut self,
+        history: &RecordedHistory,
+        episode: &Episode,
+        (since, until): (Micros, Micros),
+    ) {
         let end = episode.ended_at.unwrap_or(until).min(until);
-        self.rank = self.rank.min(rank_of(severity_of(&history.alerts[episode.alert as usize].0)));
+        self.rank = self.rank.min(rank_of(severity_of(labels_of(history, episode.alert))));
         self.fired.push((episode.starts_at.max(since), end));
         self.starts_at = self.starts_at.min(episode.starts_at);
         self.alerts.insert(episode.alert);
@@ -355,27 +399,31 @@ impl Lane<'_> {
     /// Summarizes the alerts of a period that ends at `until`, with their silences and their latest
     /// escalation steps and acknowledgements.
     pub(super) fn summary(&self, cx: Context<'_>, until: Timestamp) -> String {
-        let clock = |us: i64| cx.clock(Timestamp::from_micros(us));
+        let clock = |at: Micros| cx.clock(Timestamp::from_micros(at));
         let mut parts = Vec::from([self.firings(cx, until)]);
-        if let Some(((from, _), who)) = self.silenced.first_key_value() {
-            let others =
-                if self.silenced.values().any(|other| other != who) { " and others" } else { "" };
+        if let Some(((from, _), author)) = self.silenced.first_key_value() {
+            let others = if self.silenced.values().any(|other| other != author) {
+                " and others"
+            } else {
+                ""
+            };
             let part = part_prefix(self.silenced_alerts.len(), self.alerts.len());
-            parts.push(format!("{part}silenced by {who}{others} from {}", clock(*from)));
+            parts.push(format!("{part}silenced by {author}{others} from {}", clock(*from)));
         }
         let latest = &self.on_call[self.on_call.len().saturating_sub(ON_CALL_EVENTS_MAX)..];
-        let events =
-            latest.iter().map(|(at, text, count)| match of_total(*count, self.alerts.len()) {
+        let events = latest.iter().map(|OnCallEvent { at, text, alerts }| {
+            match of_total(*alerts, self.alerts.len()) {
                 Some(part) => format!("{text} at {} ({part})", clock(*at)),
                 None => format!("{text} at {}", clock(*at)),
-            });
+            }
+        });
         parts.extend(events);
         parts.join("; ")
     }
 
     /// Summarizes how many alerts fired, how often and when.
     fn firings(&self, cx: Context<'_>, until: Timestamp) -> String {
-        let at = |us: i64| cx.clock(Timestamp::from_micros(us));
+        let at = |at: Micros| cx.clock(Timestamp::from_micros(at));
         let (alerts, times) = (self.alerts.len(), self.fired.len());
         let count = match alerts {
             1 if times == 1 => String::new(),
@@ -399,4 +447,24 @@ impl Lane<'_> {
         lengths.sort_unstable();
         format!("{count}typically for {}", long(Duration::from_micros(lengths[times / 2])))
     }
+}
+
+fn labels_of(history: &RecordedHistory, alert: AlertIndex) -> &Labels {
+    let (labels, _) = &history.alerts[alert as usize];
+    labels
+}
+
+fn notification(history: &RecordedHistory, index: u32) -> &NotificationRecord {
+    &history.told[index as usize]
+}
+
+fn alerts_of<'a>(
+    history: &'a RecordedHistory,
+    sent: &'a NotificationRecord,
+) -> impl Iterator<Item = AlertIndex> + 'a {
+    history.notified_alerts(sent).iter().map(|(alert, _)| *alert)
+}
+
+fn is_delivered(sent: &NotificationRecord) -> bool {
+    sent.error.is_empty()
 }
