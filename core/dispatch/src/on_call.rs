@@ -22,11 +22,7 @@ use campana_base::{
 };
 use campana_config::Config;
 use campana_model::{
-    alert::{
-        AlertBatch,
-        firing::{Cause, End, Evidence, POST_SPREAD, Status},
-    },
-    nflog::notified::next,
+    alert::AlertBatch,
     on_call::{
         Acknowledgement, HeartbeatStatus, OnCallStore,
         escalation::Count,
@@ -69,14 +65,6 @@ pub(super) fn is_in_use(records: &OnCallStore, config: &Config) -> bool {
 #[inline]
 pub(super) fn has_steps(records: &OnCallStore, config: &Config) -> bool {
     config.step_schedule(records, Timestamp::EPOCH).has_steps()
-}
-
-/// Returns whether a peer's end of an acknowledged firing would win the merge against a resolution
-/// that this member saw before it.
-fn would_replace_earlier_resolution(theirs: End, own: End) -> bool {
-    let are_unsent = own.status == Status::Unsent && theirs.status == Status::Unsent;
-    let resolved_earlier = own.cause == Cause::Resolved && own.seen_at + POST_SPREAD < theirs.at;
-    are_unsent && resolved_earlier && own.rank() < theirs.rank()
 }
 
 /// Returns whether the start of a count has moved, or is back because its end was revoked.
@@ -143,7 +131,8 @@ impl OnCall {
         }
     }
 
-    /// Merges a peer's record. Returns whether it was stored, and so is to be relayed.
+    /// Shows a peer's record to the timers of heartbeats, and then merges it into the store.
+    /// Returns whether it was stored, and so is to be relayed.
     pub fn merge(
         &mut self,
         state: &StateRef<'_>,
@@ -152,51 +141,15 @@ impl OnCall {
         record: Record,
     ) -> bool {
         let now = state.now;
-        let downtime = state.downtime.period();
-        match (id, &record.content) {
-            (Id::Heartbeat(..), _) => {
-                let wins = record.expires_at >= now.wall
-                    && records.get(id).is_none_or(|stored| record.wins_over(stored));
+        match id {
+            Id::Heartbeat(..) => {
+                let wins = records.is_later(now.wall, id, &record);
                 self.heartbeats.on_peer_record(now, id, &record, wins);
             }
-            (Id::Sender(name, _), _) => self.heartbeats.on_peer_sender(state, name),
-            // A peer has seen the firing end while this member was down. It may not have known an
-            // acknowledgement or a message from just before the downtime, so those end here.
-            (Id::Count(hash, _), Content::Count(count)) => {
-                if let Some(end) = count.end
-                    && end.holds()
-                    && downtime.contains(&end.at)
-                {
-                    let later = downtime.start..Timestamp::MAX;
-                    let evidence = Evidence::Ended(end);
-                    records.update_acknowledgements(now.wall, *hash, evidence, &later);
-                    records.update_messages(now.wall, *hash, evidence, |_, _, message| {
-                        message.as_of < downtime.start
-                    });
-                    records.update_responders(now.wall, *hash, evidence, |_, responder| {
-                        responder.added_at < downtime.start
-                    });
-                }
-            }
-            // An acknowledged alert has ended twice, and the peer has seen only the second end. The
-            // start of the firing between the two would revoke that end and bring the
-            // acknowledgement back. So the first end is written again, and now outranks the peer's.
-            (
-                Id::AcknowledgedFiring(hash, acknowledgement),
-                Content::AcknowledgedFiring(theirs),
-            ) => {
-                if let Some(own) = records.acknowledgements().end_by_id(acknowledgement, *hash)
-                    && would_replace_earlier_resolution(*theirs, own)
-                {
-                    let end =
-                        Content::AcknowledgedFiring(End { seen_at: next(theirs.seen_at), ..own });
-                    records.write(now.wall, id.clone(), record.expires_at, end);
-                    return false;
-                }
-            }
+            Id::Sender(name, _) => self.heartbeats.on_peer_sender(state, name),
             _ => {}
         }
-        records.merge(now.wall, id, record, &downtime)
+        records.merge(now.wall, id, record, &state.downtime.period())
     }
 
     /// Adjusts the timers to a record that was written.

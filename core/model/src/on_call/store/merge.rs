@@ -9,7 +9,7 @@ use campana_base::time::Timestamp;
 
 use super::OnCallStore;
 use crate::{
-    alert::firing::POST_SPREAD,
+    alert::firing::{Cause, End, Evidence, POST_SPREAD, Status},
     nflog::notified::next,
     on_call::{
         escalation::Count,
@@ -41,17 +41,45 @@ impl OnCallStore {
         theirs: Record,
         downtime: &Range<Timestamp>,
     ) -> bool {
-        // 1. An expired record is dropped, or members would bring back what each other has swept.
+        // 1. Two kinds of record say something about an end that this member must not misread.
+        match (id, &theirs.content) {
+            (Id::Count(hash, _), Content::Count(Count { end: Some(end), .. })) => {
+                self.apply_missed_end(now, *hash, *end, downtime);
+            }
+            // An acknowledged alert has ended twice, and the peer has seen only the second end. The
+            // start of the firing between the two would revoke that end and bring the
+            // acknowledgement back. So the first end is written again, and now outranks the peer's.
+            (
+                Id::AcknowledgedFiring(hash, acknowledgement),
+                Content::AcknowledgedFiring(second),
+            ) => {
+                if let Some(first) = self.acknowledgements().end_by_id(acknowledgement, *hash)
+                    && would_replace_earlier_resolution(*second, first)
+                {
+                    let end = End { seen_at: next(second.seen_at), ..first };
+                    self.write(
+                        now,
+                        id.clone(),
+                        theirs.expires_at,
+                        Content::AcknowledgedFiring(end),
+                    );
+                    return false;
+                }
+            }
+            _ => {}
+        }
+
+        // 2. An expired record is dropped, or members would bring back what each other has swept.
         if theirs.expires_at < now {
             return false;
         }
 
-        // 2. The content of an expired version no longer counts, even if no sweep has removed it.
+        // 3. The content of an expired version no longer counts, even if no sweep has removed it.
         let Some(own) = self.get(id).filter(|stored| stored.expires_at > now) else {
             return self.put(id.clone(), theirs, false);
         };
 
-        // 3. The kind of the record decides how two versions combine.
+        // 4. The kind of the record decides how two versions combine.
         let (merged, corrects_peer) = match join(now, own, &theirs, downtime) {
             Join::LaterWins => return self.put(id.clone(), theirs, false),
             Join::OwnStays => return false,
@@ -61,13 +89,13 @@ impl OnCallStore {
         let is_concurrent = are_concurrent_counts(now, own, &theirs);
         let changes_own = merged != own.content;
 
-        // 4. The peer's version has the result already, so no member needs another one.
+        // 5. The peer's version has the result already, so no member needs another one.
         if merged == theirs.content && (is_newer || is_concurrent && changes_own) {
             self.replace(id.clone(), theirs, false);
             return true;
         }
 
-        // 5. The result gets a version after both. The peer's would otherwise win wherever records
+        // 6. The result gets a version after both. The peer's would otherwise win wherever records
         // are merely passed on.
         if changes_own || corrects_peer && is_newer && !is_concurrent {
             let at = next(own.timestamp.max(theirs.timestamp));
@@ -75,6 +103,29 @@ impl OnCallStore {
             self.write(at, id.clone(), expires_at, merged);
         }
         false
+    }
+
+    /// Returns whether a peer's record is valid, and later than the stored version.
+    pub fn is_later(&self, now: Timestamp, id: &Id, theirs: &Record) -> bool {
+        theirs.expires_at >= now && self.get(id).is_none_or(|own| theirs.wins_over(own))
+    }
+
+    /// Takes the end of a firing that a peer has seen during this member's `downtime`. The peer may
+    /// not have known an acknowledgement or a message from just before that. They would then cover
+    /// the alert's next firing, so they end here.
+    fn apply_missed_end(
+        &mut self,
+        now: Timestamp,
+        hash: u64,
+        end: End,
+        downtime: &Range<Timestamp>,
+    ) {
+        if end.holds() && downtime.contains(&end.at) {
+            let (evidence, stopped_at) = (Evidence::Ended(end), downtime.start);
+            self.update_acknowledgements(now, hash, evidence, &(stopped_at..Timestamp::MAX));
+            self.update_messages(now, hash, evidence, |_, _, message| message.as_of < stopped_at);
+            self.update_responders(now, hash, evidence, |_, added| added.added_at < stopped_at);
+        }
     }
 
     /// Returns the expiry of merged content, given the `latest` one of the two versions.
@@ -147,6 +198,14 @@ fn join_counts(now: Timestamp, own: Count, other: Count, downtime: &Range<Timest
         content: Content::Count(merged),
         corrects_peer: has_earlier_start || has_later_end,
     }
+}
+
+/// Returns whether a peer's end of an acknowledged firing would win the merge against a resolution
+/// that this member saw before it.
+fn would_replace_earlier_resolution(theirs: End, own: End) -> bool {
+    let are_unsent = own.status == Status::Unsent && theirs.status == Status::Unsent;
+    let resolved_earlier = own.cause == Cause::Resolved && own.seen_at + POST_SPREAD < theirs.at;
+    are_unsent && resolved_earlier && own.rank() < theirs.rank()
 }
 
 /// Returns whether two members have each made an acknowledgement of one reply, and somebody has
