@@ -191,7 +191,7 @@ impl Dispatcher {
                         let entry = state.alerts.get_mut(id).expect("members are stored");
                         // If the alert is posted as resolved again, it rejoins its groups, because
                         // it may be unmuted by then.
-                        entry.is_unheard |= log.may_be_firing(key, entry.nflog_hash);
+                        entry.rejoins_when_posted |= log.may_be_firing(key, entry.nflog_hash);
                     }
                     log.reopen(now, key, &hashes);
                 }

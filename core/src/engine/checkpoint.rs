@@ -17,7 +17,7 @@ use campana_model::{
     nflog::{Intent, Key, Pending, codec},
     on_call::OnCallSnapshot,
 };
-use campana_storage::persist::Image;
+use campana_storage::persist::{Image, OwnEnd};
 
 /// A snapshot of the state for a checkpoint. It shares memory with the running engine. The
 /// groups' next flush times are computed during encoding.
@@ -53,7 +53,7 @@ impl Checkpoint {
         } = self;
         let mut states = Vec::with_capacity(image.groups.len() + groups.len());
         states.extend(&image.groups);
-        states.extend(Downtime::own_ends(&image.alerts));
+        states.extend(Downtime::own_ends(&image.alerts).map(OwnEnd::encode));
         states.extend(
             groups
                 .iter()

@@ -281,7 +281,7 @@ impl Engine {
     /// receiver was not notified of its resolution.
     fn must_rejoin(&self, now: Now, id: AlertId) -> bool {
         let entry = self.state.alerts().get(id).expect("it was just posted");
-        entry.is_unheard
+        entry.rejoins_when_posted
             || !entry.alert.is_resolved(now.wall)
             || self.nflog.is_open_anywhere(self.state.config(), entry)
     }

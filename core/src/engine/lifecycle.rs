@@ -50,7 +50,7 @@ use campana_storage::{
         detail::{self, AlertState, Detail, Redirected, Timer},
         script::{Failure, LONG, Restart, RunningState},
     },
-    persist::{self, RunLength, Saved},
+    persist::{self, EarlierRuns, Saved},
 };
 
 use super::{
@@ -154,6 +154,7 @@ impl Engine {
         mut saved: Saved,
         last_config: Option<KnownConfig>,
     ) -> (Vec<Abandoned>, Vec<Redirected>) {
+        let earlier_runs = saved.earlier_runs();
         self.observers.restore_health(saved.health);
         let counts = [
             (Part::Silences, saved.silences.len()),
@@ -199,7 +200,7 @@ impl Engine {
         // Like those of a peer, Alertmanager's entries are newer than the stored alerts.
         let logged_at = saved.merged_after.unwrap_or(logged_at);
         let RestoredAlerts { ids: restored, stopped_at } =
-            self.state.restore_alerts(now.wall, saved.alerts, &saved.groups, logged_at);
+            self.state.restore_alerts(now.wall, saved.alerts, &earlier_runs, logged_at);
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
 
         // The groups are journaled later, once their next flush times are known.
@@ -609,8 +610,8 @@ impl Engine {
         let started_at =
             restart.running.as_ref().map_or(now.wall, |running| running.process.started_at);
         let earlier_runs = restart.running.as_ref().map(|running| {
-            let timers = running.process.timers.iter();
-            timers.filter_map(|timer| RunLength::decode(&timer.stored())).collect()
+            let timers = Vec::from_iter(running.process.timers.iter().map(|timer| timer.stored()));
+            EarlierRuns::decode(&timers).lengths
         });
         let warm_up = Settings::of_recorded(&restart.flags).dispatch_warm_up;
         self.state.begin_replay(started_at, warm_up, earlier_runs);

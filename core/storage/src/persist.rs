@@ -28,6 +28,7 @@ mod merge;
 mod record;
 mod recover;
 mod replay;
+mod runs;
 pub(crate) mod schedule;
 mod space;
 mod stream;
@@ -44,8 +45,9 @@ pub use self::{
     journal::{AckCondition, Append, Journal, Sync, Urgency, generation_of},
     lazy_file::{LazyFile, ReadError},
     merge::AlertmanagerFiles,
-    record::{GroupMark, GroupState, LastRun, Record, Refreshed, RunLength},
+    record::{GroupMark, GroupState, Record, Refreshed},
     recover::{is_state, recover, recover_lazily},
+    runs::{EarlierRuns, LastRun, OwnEnd, RunLength},
     schedule::{Round, Schedule},
     space::{Space, Volume},
     stream::decode_stream,

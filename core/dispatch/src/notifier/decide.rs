@@ -82,6 +82,7 @@ impl Notifier {
             record_pending(cx, id, &plan, draft, verdict);
         }
         let open = &self.open[id];
+        open.debug_assert_valid();
         if !is_fresh || open.resolution_follows {
             cx.log.apply(now, &plan.log_key, Cause::Followed(open.follow_up()));
         }
@@ -399,7 +400,8 @@ impl Notifier {
     ) {
         for &id in &draft.disputed {
             // A peer has it as firing. If it is posted as resolved again, it is resolved after all.
-            cx.state.alerts.get_mut(id).expect("the draft has just found it").is_unheard = true;
+            cx.state.alerts.get_mut(id).expect("the draft has just found it").rejoins_when_posted =
+                true;
         }
         match (group, draft.warms_until) {
             (Some(group), warms_until) if draft.awaits_post || warms_until.is_some() => {

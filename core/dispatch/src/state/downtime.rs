@@ -25,7 +25,7 @@ use campana_model::alert::{
     Alert, Entry, Restored, Store,
     firing::{self, End, LastPost, RESENT_VALIDITY_MAX, Update},
 };
-use campana_storage::persist::{GroupMark, GroupState, LastRun, RunLength};
+use campana_storage::persist::{GroupMark, GroupState, LastRun, OwnEnd, RunLength};
 
 use super::{
     expiries::{Expiries, second_after},
@@ -244,12 +244,12 @@ impl Downtime {
     /// Continues the waits of the last runs. Heartbeats wait for `grace` at most.
     pub(super) fn restore_runs(
         &mut self,
-        timers: &[(GroupMark, GroupState)],
+        lengths: &[RunLength],
         has_inhibit_rules: bool,
         grace: Duration,
     ) {
         let warm_up = if has_inhibit_rules { self.warm_up } else { Duration::ZERO };
-        self.runs.restore(timers, warm_up.max(grace));
+        self.runs.restore(lengths, warm_up.max(grace));
     }
 
     /// Returns the record of this run's length if it is due to be journaled.
@@ -267,12 +267,11 @@ impl Downtime {
         self.stopping_at = Some(now);
     }
 
-    /// Returns the own ends of the alerts that were extended, for a checkpoint. Like [`LastRun`],
-    /// each is stored as the timer of a group that does not exist.
-    pub fn own_ends(alerts: &Snapshot<Entry>) -> impl Iterator<Item = (GroupMark, GroupState)> {
+    /// Returns the own ends of the alerts that were extended, for a checkpoint.
+    pub fn own_ends(alerts: &Snapshot<Entry>) -> impl Iterator<Item = OwnEnd> {
         alerts.iter().filter_map(|(_, entry)| {
-            let next_flush = Timestamp::from_parts(entry.restored.stale_at?.get().into(), 0);
-            Some((GroupMark(entry.nflog_hash), GroupState { next_flush, flushes: 0 }))
+            let at = Timestamp::from_parts(entry.restored.stale_at?.get().into(), 0);
+            Some(OwnEnd { hash: entry.nflog_hash, at })
         })
     }
 
@@ -280,11 +279,8 @@ impl Downtime {
     pub(super) fn restore(
         alerts: &mut Store,
         LastRun { resumed_at, .. }: LastRun,
-        timers: &[(GroupMark, GroupState)],
+        own_ends: &BTreeMap<u64, Timestamp>,
     ) {
-        let own_ends = timers.iter().filter(|(_, timer)| timer.flushes == 0);
-        let own_ends: BTreeMap<u64, Timestamp> =
-            own_ends.map(|(mark, timer)| (mark.0, timer.next_flush)).collect();
         let latest_end = resumed_at + END_GRACE_MAX + Duration::from_secs(1);
         for id in (0..alerts.end()).map(AlertId) {
             let Some(Entry { alert, nflog_hash, .. }) =

@@ -118,7 +118,7 @@ impl State {
 
     /// Records that an alert rejoins its groups, which will send its resolution.
     pub fn begin_rejoin(&mut self, id: AlertId) {
-        self.alerts.get_mut(id).expect("it was just posted").is_unheard = false;
+        self.alerts.get_mut(id).expect("it was just posted").rejoins_when_posted = false;
     }
 
     /// Records that alerts have left a group.

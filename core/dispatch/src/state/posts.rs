@@ -162,8 +162,10 @@ impl State {
 
     fn set_watch(&mut self, id: AlertId, watch: Watch) {
         let entry = self.alerts.get_mut(id).expect("the caller has seen it");
-        // Its groups have yet to see the resolution.
-        entry.is_unheard |= entry.watch == Watch::AwaitsRepeat && watch != Watch::AwaitsRepeat;
+        // While it waited for its end to repeat, it joined no group. So no receiver has got its
+        // resolution, and a plain repetition of that would be ignored.
+        entry.rejoins_when_posted |=
+            entry.watch == Watch::AwaitsRepeat && watch != Watch::AwaitsRepeat;
         entry.watch = watch;
     }
 }

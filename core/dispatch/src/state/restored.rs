@@ -18,7 +18,7 @@ use campana_model::{
     nflog::Log,
     route::Route,
 };
-use campana_storage::persist::{GroupMark, GroupState, LastRun, RunLength};
+use campana_storage::persist::{EarlierRuns, RunLength};
 
 use super::{
     Downtime, NewStart, State, StateRef, WakeUp, downtime::Lapsing, group_timer::GroupTimer,
@@ -80,7 +80,7 @@ impl State {
         &mut self,
         now: Timestamp,
         alerts: Vec<Alert>,
-        timers: &[(GroupMark, GroupState)],
+        runs: &EarlierRuns,
         logged_at: Timestamp,
     ) -> RestoredAlerts {
         let posted_at = alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
@@ -96,13 +96,12 @@ impl State {
             .iter()
             .map(|heartbeat| heartbeat.grace());
         let has_rules = !self.config.inhibit_rules.is_empty();
-        self.downtime.restore_runs(timers, has_rules, graces.max().unwrap_or_default());
+        self.downtime.restore_runs(&runs.lengths, has_rules, graces.max().unwrap_or_default());
         // Earlier releases did not record when they stopped running.
-        let last_run = LastRun::find(timers);
-        if let Some(last_run) = last_run {
-            Downtime::restore(&mut self.alerts, last_run, timers);
+        if let Some(last_run) = runs.last {
+            Downtime::restore(&mut self.alerts, last_run, &runs.own_ends);
         }
-        let stopped_at = last_run.map_or(logged_at, |run| run.until).max(posted_at).min(now);
+        let stopped_at = runs.last.map_or(logged_at, |run| run.until).max(posted_at).min(now);
         if !self.config.extensions().escalations.is_empty() {
             for (id, Entry { alert, .. }) in self.alerts.iter() {
                 if alert.timeout && !alert.is_resolved(stopped_at) {

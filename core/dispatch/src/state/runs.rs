@@ -35,9 +35,9 @@ impl Runs {
         Self { started, number: None, earlier: Vec::new(), counts_for, next_write: None }
     }
 
-    /// Continues the runs among the stored timers. This one `counts_for` a period.
-    pub(super) fn restore(&mut self, timers: &[(GroupMark, GroupState)], counts_for: Duration) {
-        let mut all = Vec::from_iter(timers.iter().filter_map(RunLength::decode));
+    /// Continues the stored runs. This one `counts_for` a period.
+    pub(super) fn restore(&mut self, stored: &[RunLength], counts_for: Duration) {
+        let mut all = stored.to_vec();
         all.sort_unstable_by_key(|run| Reverse(run.number));
         let number = all.first().map_or(0, |run| run.number.saturating_add(1));
         let short = all.into_iter().take_while(|run| run.millis < u32::MAX);

@@ -36,8 +36,13 @@ pub struct Entry {
     pub mark: Mark,
     /// The number of groups that contain the alert; it is not garbage collected until this is zero.
     pub groups: u32,
-    /// Whether it left a group while muted, so that a receiver was not notified of its resolution.
-    pub is_unheard: bool,
+    /// Whether a post of its resolution brings it back into its groups, because a receiver may lack
+    /// that resolution. There are three causes:
+    ///
+    /// - It has left a group while it was muted.
+    /// - A peer's entry has it as firing, so this member has left the resolution out.
+    /// - It has joined no group, while it waited for an old end to repeat.
+    pub rejoins_when_posted: bool,
     /// The state of an alert that has not been posted since a restart or a process pause.
     pub restored: Restored,
     /// Why the engine follows the alert's posts, if it does.
@@ -387,7 +392,7 @@ impl Store {
             routes: self.no_routes.clone(),
             mark: Mark::Unprocessed,
             groups: 0,
-            is_unheard: false,
+            rejoins_when_posted: false,
             restored: Restored::default(),
             watch: Watch::None,
             silence_memo: SilenceMemo::default(),

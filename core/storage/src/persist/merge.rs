@@ -21,7 +21,7 @@ use campana_model::{
 };
 
 use super::{
-    CHECKPOINT_FILE, DataFile, LastRun, Recovery, Saved, Step, encode,
+    CHECKPOINT_FILE, DataFile, Recovery, Saved, Step, encode,
     error::ImportError,
     import::{self, NFLOG, SILENCES},
     journal::file_name,
@@ -45,8 +45,7 @@ impl Recovery {
     /// Merges the entries that Alertmanager has updated after campana last wrote its state.
     /// `retention` is how long an expired silence is kept.
     pub fn merge(&mut self, files: &AlertmanagerFiles, retention: Duration) {
-        let last_run = LastRun::find(&self.saved.groups);
-        let written_at = match last_run {
+        let written_at = match self.saved.earlier_runs().last {
             Some(run) => run.until,
             // The start has failed, as it does while Alertmanager still has the port. That writes
             // its older changes later, and campana has forgotten nothing.

@@ -6,7 +6,6 @@
 //! and perhaps with other annotations ([`AnnotationDelta`]).
 
 use alloc::{borrow::Cow, vec::Vec};
-use core::time::Duration;
 
 use campana_base::{
     hash::Fingerprint,
@@ -113,77 +112,6 @@ pub struct GroupState {
     pub next_flush: Timestamp,
     /// How many flushes it has begun.
     pub flushes: u64,
-}
-
-/// When a process was running. It is stored as the timer of a group that does not exist, which
-/// earlier releases ignore.
-#[derive(Clone, Copy, Debug)]
-pub struct LastRun {
-    /// Its start, or the end of its last pause, in whole seconds.
-    pub resumed_at: Timestamp,
-    /// The last time at which the process is known to have run, or the start of its shutdown.
-    pub until: Timestamp,
-}
-
-impl LastRun {
-    pub(crate) const MARK: GroupMark = GroupMark(0);
-
-    /// Returns the last run from among the stored group timers, if they have it.
-    pub fn find(timers: &[(GroupMark, GroupState)]) -> Option<Self> {
-        let (_, state) = timers.iter().find(|(mark, _)| *mark == Self::MARK)?;
-        let resumed_at = Timestamp::from_parts(state.flushes.cast_signed(), 0);
-        Some(Self { resumed_at, until: state.next_flush })
-    }
-
-    /// Returns the group timer as which the run is stored.
-    pub fn encode(self) -> (GroupMark, GroupState) {
-        let flushes = self.resumed_at.parts().0.unsigned_abs();
-        (Self::MARK, GroupState { next_flush: self.until, flushes })
-    }
-}
-
-/// The length of one of the last runs. Like [`LastRun`], it is stored as the timer of a group that
-/// does not exist. The runs take turns at [`SLOTS`](Self::SLOTS) such timers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RunLength {
-    /// The sequence number of the run, which selects its slot.
-    pub number: u32,
-    /// When the run started.
-    pub started_at: Timestamp,
-    /// In milliseconds, and never zero. The maximum stands for a run that outlasted all waits.
-    pub millis: u32,
-}
-
-impl RunLength {
-    /// The maximum number of runs whose lengths are stored.
-    pub const SLOTS: u32 = 32;
-
-    /// Returns how much of a `period` a run of some length serves, if it ends within it. However
-    /// short they are, the stored runs are enough to serve the period.
-    pub fn share(length: Duration, period: Duration) -> Option<Duration> {
-        (length < period).then(|| length.max(period / (Self::SLOTS - 1) + Duration::from_nanos(1)))
-    }
-
-    /// Decodes a stored group timer; `None` if the timer does not hold a run length.
-    pub fn decode(&(mark, state): &(GroupMark, GroupState)) -> Option<Self> {
-        let (number, millis) = ((state.flushes >> 32) as u32, state.flushes as u32);
-        let run = Self { number, started_at: state.next_flush, millis };
-        (run.encode().0 == mark).then_some(run)
-    }
-
-    /// Returns the group timer as which the run length is stored.
-    pub fn encode(self) -> (GroupMark, GroupState) {
-        let flushes = u64::from(self.number) << 32 | u64::from(self.millis);
-        let mark = GroupMark(u64::from(1 + self.number % Self::SLOTS));
-        (mark, GroupState { next_flush: self.started_at, flushes })
-    }
-}
-
-impl GroupMark {
-    /// Returns whether this is the mark of a [`LastRun`] or a [`RunLength`], and not of a group.
-    pub const fn is_of_process(self) -> bool {
-        self.0 <= RunLength::SLOTS as u64
-    }
 }
 
 impl Refreshed {

@@ -436,9 +436,9 @@ proptest! {
 fn the_stored_length_of_a_run_is_read() {
     let stored = GroupState { next_flush: Timestamp::from_nanos(7), flushes: 0x21_0000_07d0 };
     let run = RunLength { number: 33, started_at: Timestamp::from_nanos(7), millis: 2000 };
-    assert_eq!(RunLength::decode(&(GroupMark(2), stored)), Some(run));
+    assert_eq!(EarlierRuns::decode(&[(GroupMark(2), stored)]).lengths, [run]);
     assert_eq!(run.encode(), (GroupMark(2), stored));
-    assert_eq!(RunLength::decode(&(GroupMark(3), stored)), None);
+    assert_eq!(EarlierRuns::decode(&[(GroupMark(3), stored)]).lengths, []);
 }
 
 /// A server wrote the sample. One alert was posted with four values, and the server was killed.

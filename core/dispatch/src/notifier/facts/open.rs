@@ -8,6 +8,14 @@ use campana_model::nflog::FollowUp;
 use super::{audience::Audience, verdict::Wait};
 
 /// The state of a notification between its submission and its result.
+///
+/// Its flags have three sources, and those of different sources combine freely:
+///
+/// | Source | Flags | Valid combinations |
+/// |---|---|---|
+/// | A flush or a receipt | `is_fresh`, `is_withdrawn`, `is_redial` | Only a group has redials |
+/// | The last draft | `is_belated`, `is_step` | A step is for a firing alert, so never both |
+/// | Drafts and later flushes | `resolution_follows`, `flush_again` | Only a group flushes again |
 #[derive(Debug)]
 pub(crate) struct Open {
     /// The group; `None` for a fallback digest.
@@ -91,6 +99,23 @@ impl Open {
     /// Returns the reasons to flush the group again after the delivery.
     pub(crate) const fn follow_up(&self) -> FollowUp {
         FollowUp { news: self.flush_again.is_some(), resolution: self.resolution_follows }
+    }
+
+    /// Asserts the combinations of the table above.
+    #[inline]
+    pub(crate) fn debug_assert_valid(&self) {
+        debug_assert!(
+            self.group.is_some() || !self.is_redial,
+            "a digest is redialed by its own flush, and as a redial would drop its resolutions"
+        );
+        debug_assert!(
+            self.group.is_some() || self.flush_again.is_none(),
+            "a digest has its own timer, and would flush a group that it does not belong to"
+        );
+        debug_assert!(
+            !(self.is_belated && self.is_step),
+            "a belated page goes last at a busy service, which must not happen to a step"
+        );
     }
 
     pub(crate) const fn count_failure(&mut self) {

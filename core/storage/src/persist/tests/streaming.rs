@@ -69,7 +69,7 @@ fn collected_state_is_dropped_unless_a_later_record_needs_it() {
     assert!(counts.iter().all(|count| (500..1600).contains(count)), "{counts:?}");
     let renewed = Alert { ends_at, updated_at, ..alert(4) };
     assert!(saved.alerts[..4] == [alert(1), alert(2), alert(3), renewed]);
-    assert!(LastRun::find(&saved.groups).is_some());
+    assert!(saved.earlier_runs().last.is_some());
 }
 
 #[test]
