@@ -28,8 +28,7 @@ pub(super) use self::{
     text::{Texts, split, tag_as_extensions_file, take_extensions_file_tag},
 };
 
-use campana_client::schema::Harm;
-use campana_client::schema::{Context, Warning, keys};
+use campana_client::schema::{Context, Harm, Warning, keys};
 use campana_labels::Mode;
 use campana_model::on_call::{
     AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Roster, Schedules,

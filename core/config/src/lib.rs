@@ -67,13 +67,17 @@ use once_cell::race::OnceBox;
 pub use self::{
     client::http_client,
     declarations::sections,
-    error::ConfigError,
+    error::{CONFIG_PROBLEMS_MAX, ConfigError},
+    expand::Expansion,
     extensions::{
         Extensions, SERVER_EXTENSIONS, join_extensions, keep_extensions, split_extensions,
     },
     lint::{lint_warnings, real_repeat_interval},
-    load::{load, refuse},
-    share::{ShareError, shareable},
+    load::{Warnings, load, load_with, refuse},
+    raw::limit::Limit,
+    reader_view::is_reader,
+    share::{Selector, ShareError, rewrite_selectors, shareable},
+    source::CONFIG_BYTES_MAX,
     templates::{RequiredFiles, TemplateFile},
     tls::{ClientAuth, GossipTls, ServerTls, gossip_tls},
     web::{Rate, Web, web},
@@ -83,15 +87,6 @@ pub use self::{
 pub use self::{
     documents::split_documents, hold::has_settings, invisible::explain as explain_invisible,
     rollback::Rollback,
-};
-pub use self::{
-    error::CONFIG_PROBLEMS_MAX,
-    expand::Expansion,
-    load::{Warnings, load_with},
-    raw::limit::Limit,
-    reader_view::is_reader,
-    share::{Selector, rewrite_selectors},
-    source::CONFIG_BYTES_MAX,
 };
 pub use campana_client::schema::Warning;
 

@@ -4,8 +4,7 @@ use alloc::{borrow::ToOwned as _, sync::Arc, vec::Vec};
 use core::cell::RefCell;
 
 use campana_base::hash::config_hash;
-use campana_client::schema::Harm;
-use campana_client::schema::{Context, join};
+use campana_client::schema::{Context, Harm, join};
 use campana_model::on_call::Overrides;
 use campana_yaml::{Abort, Cursor, Log, Node, Problem};
 

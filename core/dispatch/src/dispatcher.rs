@@ -16,11 +16,13 @@ use campana_base::{
 use campana_config::{Config, Receiver};
 use campana_integrations::{Notification, route_labels};
 use campana_labels::Labels;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::{self, Mark, firing::End},
     group::{FlushInProgress, Group},
-    nflog::hashes::{has, sorted},
+    nflog::{
+        KeyKind,
+        hashes::{has, sorted},
+    },
     route::Route,
     silence::{self, Silence},
 };

@@ -48,14 +48,13 @@ use alloc::collections::BTreeSet;
 use campana_base::{cow_slab::Sorted, id::DeliveryId, time::Timestamp};
 use campana_config::Config;
 use campana_integrations::{Destination, NotificationAlert};
-use campana_model::nflog::IntegrationSlot;
 use campana_model::{
     alert::{
         self,
         firing::{self, End},
     },
     nflog::{
-        self, Entry, Key, Notified, Pending, Value, codec,
+        self, Entry, IntegrationSlot, Key, Notified, Pending, Value, codec,
         hashes::{has, sorted, union, without},
         notified::{self, Deferred, Notes, next},
         reconcile,

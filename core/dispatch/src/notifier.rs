@@ -19,6 +19,7 @@ mod follow;
 mod gates;
 mod old_pages;
 mod old_summary;
+mod peer_entry;
 mod reload;
 mod results;
 mod stages;
@@ -37,6 +38,7 @@ pub use self::{
         retention::flush_time_max,
         verdict::Wait,
     },
+    peer_entry::EntryMerge,
     stages::withdraw::resolved_muted as withdraw_resolved_muted,
 };
 

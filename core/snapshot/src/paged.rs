@@ -4,11 +4,10 @@ use alloc::vec::Vec;
 
 use campana_base::cow_slab::Sorted;
 use campana_config::Config;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::{Entry, firing},
     digest_key,
-    nflog::{Key, Log, Pending, hashes::has, log},
+    nflog::{Key, KeyKind, Log, Pending, hashes::has, log},
 };
 
 use crate::View;

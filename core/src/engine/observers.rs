@@ -33,12 +33,11 @@ use campana_integrations::{
     Integration,
     attempt::{AttemptWarnings, FallbackReport},
 };
-use campana_model::nflog::KeyKind;
 use campana_model::{
     decision_log::{DecisionKind, DecisionLog, Record},
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
-    nflog::{self, SkipReason},
+    nflog::{self, KeyKind, SkipReason},
     silence::Silence,
 };
 use campana_snapshot::{

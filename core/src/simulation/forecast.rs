@@ -11,11 +11,11 @@ use campana_base::{
     time::{Now, Stamp, Timestamp},
 };
 use campana_config::settings::Settings;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::{Alert, AlertBatch},
     decision_log::IntegrationId,
     group::Group,
+    nflog::KeyKind,
     silence::{self, Draft},
 };
 use campana_snapshot::{

@@ -2,11 +2,10 @@
 
 use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 
-use campana_client::schema::Harm;
 use campana_client::{
     egress::Range,
     header::is_token,
-    schema::{Context, Warning, keys},
+    schema::{Context, Harm, Warning, keys},
 };
 use campana_labels::quote::quote;
 use campana_model::on_call::Schedules;

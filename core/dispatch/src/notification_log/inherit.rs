@@ -18,10 +18,9 @@ use campana_base::{
 };
 use campana_config::{Config, Receiver};
 use campana_labels::Labels;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     alert, digest_key,
-    nflog::{Key, Log, Notified, group_key, hashes::has, log},
+    nflog::{Key, KeyKind, Log, Notified, group_key, hashes::has, log},
     route::{Route, Tree},
 };
 

@@ -15,9 +15,7 @@ use campana_base::{
 };
 use campana_integrations::NotificationAlert;
 use campana_labels::{Labels, Severity};
-use campana_model::nflog::IntegrationSlot;
-use campana_model::nflog::KeyKind;
-use campana_model::nflog::{Entry, Key};
+use campana_model::nflog::{Entry, IntegrationSlot, Key, KeyKind};
 use serde::{Deserialize, Serialize};
 
 use self::texts::Texts;

@@ -8,9 +8,8 @@ use campana_config::{
     Config,
     outline::{IntegrationOutline, Outline},
 };
-use campana_model::nflog::IntegrationSlot;
 use campana_model::nflog::{
-    Key, Notified, Pending,
+    IntegrationSlot, Key, Notified, Pending,
     hashes::{has, sorted, union},
     notified::{Reach, SAME_WITHIN, next},
 };

@@ -14,9 +14,8 @@ use campana_integrations::{
     Integration,
     follow::{Findings, Query, Reference, Status},
 };
-use campana_model::nflog::KeyKind;
 use campana_model::{
-    nflog::Key,
+    nflog::{Key, KeyKind},
     on_call::{
         Acknowledgement,
         message::{Message, MessageId, Receipt, Replies},

@@ -12,9 +12,11 @@ use alloc::{
 use campana_base::time::{Timestamp, earliest};
 use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
-use campana_model::nflog::IntegrationSlot;
-use campana_model::nflog::KeyKind;
-use campana_model::{health::RefusedPage, nflog::Key, on_call::message::Message};
+use campana_model::{
+    health::RefusedPage,
+    nflog::{IntegrationSlot, Key, KeyKind},
+    on_call::message::Message,
+};
 
 use super::{
     Notifier,

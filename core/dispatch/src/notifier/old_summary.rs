@@ -10,10 +10,8 @@ use campana_base::{
 };
 use campana_client::Cause;
 use campana_labels::Severity;
-use campana_model::nflog::IntegrationSlot;
-use campana_model::nflog::KeyKind;
 use campana_model::{
-    nflog::{Decision, Key, SkipReason, notified::CLOCK_SKEW_MAX},
+    nflog::{Decision, IntegrationSlot, Key, KeyKind, SkipReason, notified::CLOCK_SKEW_MAX},
     route::GROUP_INTERVAL,
 };
 

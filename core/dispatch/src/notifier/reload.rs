@@ -7,10 +7,9 @@ use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use campana_base::{id::DeliveryId, time::Instant};
 use campana_config::Config;
 use campana_integrations::Integration;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     group::KeepResolved,
-    nflog::{Key, hashes::has},
+    nflog::{Key, KeyKind, hashes::has},
 };
 
 use super::{

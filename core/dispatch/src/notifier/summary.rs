@@ -4,8 +4,7 @@
 use campana_base::{id::DeliveryId, time::Instant};
 use campana_config::Limit;
 use campana_labels::{Severity, nflog::DEFERRED};
-use campana_model::nflog::KeyKind;
-use campana_model::nflog::{Decision, Key, Notified, Reason, SkipReason};
+use campana_model::nflog::{Decision, Key, KeyKind, Notified, Reason, SkipReason};
 
 use super::{
     Decided, Notifier,

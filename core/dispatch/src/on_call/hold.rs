@@ -17,14 +17,23 @@ use crate::{
 const SUBMISSION_TIME: Duration = Duration::from_secs(2);
 
 /// How often an alert checks whether this member has the state of its peers, and may send steps.
-pub const READINESS_RECHECK: Duration = Duration::from_secs(1);
+const READINESS_RECHECK: Duration = Duration::from_secs(1);
 
 /// The longest time between two checks. A pause is noticed only by an end within the next hour.
 const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(50 * 60);
 
 /// Returns the next check of a single post, or `None` if it is to expire like any alert.
-pub fn next_check(cx: &mut Context<'_>, id: AlertId, post: &SinglePost) -> Option<Check> {
+pub fn next_check(
+    cx: &mut Context<'_>,
+    id: AlertId,
+    post: &SinglePost,
+    is_regrouping: bool,
+) -> Option<Check> {
     let now = cx.state.now.wall;
+    if is_regrouping {
+        // The routes of the alert may be those of another configuration.
+        return Some(Check { at: now + READINESS_RECHECK, ..post.check });
+    }
     let config = cx.state.config;
     let entry = cx.state.alert(id);
     let routes = entry.routes.iter().map(|route| config.tree.route(*route));

@@ -12,10 +12,9 @@ use campana_base::{
     time::{Instant, Now, Timestamp},
 };
 use campana_config::Config;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::{Alert, AtStop, Entry, Mark, firing},
-    nflog::Log,
+    nflog::{KeyKind, Log},
     route::Route,
 };
 use campana_storage::persist::{EarlierRuns, RunLength};

@@ -4,10 +4,18 @@
 //! Only the moved end is stored. A start takes every firing alert without an end for such a post,
 //! and the first check drops those that were notified before their last post.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    string::String,
+    vec::Vec,
+};
 use core::time::Duration;
 
-use campana_base::{id::AlertId, time::Timestamp};
+use campana_base::{
+    event::Event,
+    id::{AlertId, GroupId},
+    time::Timestamp,
+};
 use campana_model::alert::{Entry, Watch};
 
 use super::State;
@@ -124,6 +132,41 @@ impl State {
     /// Returns the alerts that were posted once and without an end, with their next checks.
     pub const fn single_posts(&self) -> &SinglePosts {
         &self.single_posts
+    }
+
+    /// Returns the alerts of a group that fire only because they wait for a step.
+    #[inline]
+    pub fn held_members(&self, id: GroupId) -> Vec<AlertId> {
+        let group = self.groups.get(id).filter(|_| !self.single_posts.is_empty());
+        let is_held = |member: &AlertId| {
+            self.single_posts.get(*member).is_some_and(|post| post.check.stage == Stage::Held)
+        };
+        group.map_or_default(|group| group.members.iter().copied().filter(is_held).collect())
+    }
+
+    /// Holds a single post until its `next` check, or releases it if there is none. Returns whether
+    /// that has moved its end.
+    pub fn set_check(
+        &mut self,
+        now: Timestamp,
+        id: AlertId,
+        next: Option<Check>,
+        log_event: &mut impl FnMut(Event),
+    ) -> bool {
+        let last = self.single_posts.get(id).expect("the caller has found it").check;
+        let Some(mut next) = next else { return self.release_post(now, id) };
+        let is_held = |check: Check| matches!(check.stage, Stage::Held | Stage::Escalated(_));
+        if is_held(next) && !is_held(last) {
+            let entry = self.alerts.get(id).expect("a single post goes with its alert");
+            let mut alert = String::new();
+            entry.alert.labels.print_into(&mut alert);
+            log_event(Event::SinglePostHeld { alert });
+        }
+        // Each flush checks early. If that put the check off, each would move the end and write it.
+        if now < last.at {
+            next.at = next.at.min(last.at);
+        }
+        self.hold_post(now, id, next)
     }
 
     /// Keeps a single post firing beyond its next check. Returns whether that has moved its end.

@@ -20,8 +20,7 @@ pub(super) use self::form::Purpose;
 pub use self::outcome::Outcome;
 
 use campana_base::id::AlertId;
-use campana_config::access::Permission;
-use campana_config::recipients::When;
+use campana_config::{access::Permission, recipients::When};
 use campana_labels::{Matcher, Matchers, Mode, parse};
 use campana_model::{alert::Entry, on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX};
 use campana_template::{LinkStamp, ShortLink};

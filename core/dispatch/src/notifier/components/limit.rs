@@ -7,10 +7,9 @@ use alloc::collections::{BTreeMap, VecDeque};
 
 use campana_base::time::{Instant, Timestamp};
 use campana_config::Limit;
-use campana_model::nflog::IntegrationSlot;
 use campana_model::{
     alert::firing::POST_SPREAD,
-    nflog::{Key, Reason},
+    nflog::{IntegrationSlot, Key, Reason},
 };
 
 use crate::{

@@ -28,11 +28,9 @@ use campana_base::{
 };
 use campana_integrations::Integration;
 use campana_labels::Severity;
-use campana_model::nflog::IntegrationSlot;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     nflog::{
-        Key, Pending,
+        IntegrationSlot, Key, KeyKind, Pending,
         hashes::{sorted, union},
         notified::Deferred,
     },

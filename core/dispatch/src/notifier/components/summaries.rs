@@ -19,9 +19,7 @@ use campana_base::{
 };
 use campana_integrations::News;
 use campana_labels::Severity;
-use campana_model::nflog::IntegrationSlot;
-use campana_model::nflog::KeyKind;
-use campana_model::nflog::{Key, Reason};
+use campana_model::nflog::{IntegrationSlot, Key, KeyKind, Reason};
 
 use self::content::{Merged, Part};
 use crate::{

@@ -6,10 +6,9 @@ use core::cmp::Reverse;
 use campana_base::{hash::xxh64_seeded, time::Timestamp};
 use campana_integrations::{Notification, route_labels};
 use campana_labels::Labels;
-use campana_model::nflog::IntegrationSlot;
 use campana_model::{
     alert::firing::{self, POST_SPREAD},
-    nflog::{Key, Notified, codec, hashes::has, notified::next},
+    nflog::{IntegrationSlot, Key, Notified, codec, hashes::has, notified::next},
     route::Route,
 };
 

@@ -7,10 +7,9 @@ use campana_snapshot::noise::NIGHT;
 use campana_storage::history::Gap;
 use maud::{Markup, PreEscaped, html};
 
-use super::lanes::LaneNotification;
 use super::{
     firings,
-    lanes::{Lane, Lanes},
+    lanes::{Lane, LaneNotification, Lanes},
 };
 use crate::ui::{
     context::Context,

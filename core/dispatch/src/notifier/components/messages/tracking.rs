@@ -10,11 +10,10 @@ use core::{cmp::Reverse, time::Duration};
 
 use campana_base::{hash::xxh64, time::Timestamp};
 use campana_integrations::NotificationAlert;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::firing::{Cause, End, Evidence, Status},
     nflog::{
-        Key,
+        Key, KeyKind,
         hashes::{has, sorted},
     },
     on_call::{

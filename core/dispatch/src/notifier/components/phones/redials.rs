@@ -9,11 +9,9 @@ use alloc::{collections::BTreeMap, vec::Vec};
 use core::time::Duration;
 
 use campana_base::time::{Instant, Timestamp};
-use campana_model::nflog::IntegrationSlot;
-use campana_model::nflog::KeyKind;
 use campana_model::{
     alert::firing::POST_SPREAD,
-    nflog::Key,
+    nflog::{IntegrationSlot, Key, KeyKind},
     on_call::message::{Message, MessageId},
 };
 
