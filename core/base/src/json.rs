@@ -130,8 +130,8 @@ fn plain_run(bytes: &[u8]) -> usize {
     })
 }
 
-/// Appends an object from strings packed as `name 0xFF value 0xFF`, in their order, as
-/// [`write_object`] does. The strings should be UTF-8, in which `0xFF` does not occur.
+/// Appends an object from strings packed as `name 0xFF value 0xFF`, in their order. The
+/// strings should be UTF-8, in which `0xFF` does not occur.
 pub fn write_packed(out: &mut Vec<u8>, packed: &[u8]) {
     if packed.is_empty() {
         return out.extend_from_slice(b"{}");
@@ -205,20 +205,6 @@ pub fn push_packed(out: &mut String, packed: &[u8], scratch: &mut Vec<u8>) {
     out.push_str(core::str::from_utf8(scratch).expect("labels are packed from UTF-8 texts only"));
 }
 
-/// Appends an object of strings; the pairs in the order given.
-pub fn write_object<'a>(out: &mut String, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) {
-    out.push('{');
-    for (i, (name, value)) in pairs.into_iter().enumerate() {
-        if i > 0 {
-            out.push(',');
-        }
-        write_string(out, name);
-        out.push(':');
-        write_string(out, value);
-    }
-    out.push('}');
-}
-
 /// The first byte of U+2028 and U+2029, and of many harmless characters.
 const SEPARATOR: u8 = 0xe2;
 
@@ -271,10 +257,6 @@ mod tests {
         ] {
             assert_eq!(string(text), json);
         }
-        let mut out = String::new();
-        write_object(&mut out, [("a", "1"), ("b<", "")]);
-        write_object(&mut out, []);
-        assert_eq!(out, r#"{"a":"1","b\u003c":""}{}"#);
     }
 
     proptest! {

@@ -7,6 +7,10 @@ use alloc::vec::Vec;
 
 use thiserror::Error;
 
+/// Maximum bytes of one record in a peer's state or a state file, as in Alertmanager; a larger one
+/// is rejected.
+pub const MESH_RECORD_BYTES_MAX: usize = 4 << 20;
+
 /// A protobuf decoding error, with the offset of the malformed data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ProtobufError {

@@ -14,7 +14,7 @@ use campana_base::{
 const OFFSET_MAX_SECONDS: f64 = 30.0;
 
 /// How far the clock of a peer is ahead of this host's.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct ClockOffset {
     /// The offset, which is negative if the peer's clock is behind.
@@ -22,11 +22,6 @@ pub struct ClockOffset {
 }
 
 impl ClockOffset {
-    /// Returns an offset of some seconds.
-    pub const fn from_seconds(seconds: f64) -> Self {
-        Self { seconds }
-    }
-
     /// Returns whether an operator should correct one of the two clocks.
     pub const fn is_wrong(self) -> bool {
         self.seconds.abs() > OFFSET_MAX_SECONDS

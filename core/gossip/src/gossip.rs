@@ -7,7 +7,7 @@ use alloc::{
 };
 use core::{net::SocketAddr, time::Duration};
 
-use campana_base::{event::Event, id::StreamId, time::Instant};
+use campana_base::{event::Event, id::StreamId, protobuf::MESH_RECORD_BYTES_MAX, time::Instant};
 
 use crate::{
     bulk::{Batch, Bulk, EncodedBatch, PacketCopy, RecordName, SMALL_PACKET_BYTES},
@@ -20,7 +20,6 @@ use crate::{
         packet::GOSSIP_PACKET_BYTES, packet_room, packets, takes_checksum,
     },
     part,
-    payload::MESH_RECORD_BYTES_MAX,
     purpose::Kind,
     queue::{Class, Limits, Queue},
     state::LENGTH_BYTES,

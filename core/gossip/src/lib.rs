@@ -86,8 +86,8 @@ mod timer;
 pub(crate) mod tls;
 pub(crate) mod transfer;
 mod types;
-#[doc(hidden)]
-pub mod vectors;
+#[cfg(test)]
+mod vectors;
 
 use alloc::{string::String, sync::Arc, vec::Vec};
 use core::{
@@ -623,12 +623,12 @@ impl Cluster {
         self.local.own_position()
     }
 
-    /// Returns how many peers failed, left or were never reached, and are still tried.
-    pub fn failed_peers(&self) -> usize {
+    #[cfg(test)]
+    fn failed_peers(&self) -> usize {
         self.dialer.missing_peers().count()
     }
 
-    /// Returns the [failed peers](Self::failed_peers).
+    /// Returns the peers that failed, left or were never reached, and are still tried.
     #[doc(hidden)]
     pub fn missing_peers(&self) -> Vec<MissingPeer> {
         self.dialer.missing_peers().collect()

@@ -9,6 +9,7 @@ use core::net::SocketAddr;
 use campana_base::{
     event::Event,
     id::StreamId,
+    protobuf::MESH_RECORD_BYTES_MAX,
     rng::Rng,
     time::{Instant, Now},
     timer::Timers,
@@ -20,7 +21,6 @@ use crate::{
     formula::Health,
     member::{Member, MemberId, Name, Table},
     memberlist::{Alive, Ping},
-    payload::MESH_RECORD_BYTES_MAX,
     timer::Timer,
     types::{Effect, Settings, Stats, Status, StreamCommand, TlsStats},
 };

@@ -15,10 +15,6 @@ use thiserror::Error;
 /// Maximum bytes of one frame of the TLS transport. A frame holds one packet; the rest is names.
 pub const GOSSIP_FRAME_BYTES_MAX: usize = 128 << 10;
 
-/// Maximum bytes of one record in a peer's state or a state file, as in Alertmanager; a larger one
-/// is rejected.
-pub const MESH_RECORD_BYTES_MAX: usize = 4 << 20;
-
 /// The key of the notification log's part.
 pub const NFLOG_KEY: &str = "nfl";
 /// The key of the silences' part.

@@ -7,14 +7,14 @@
 use alloc::{string::String, vec::Vec};
 use core::time::Duration;
 
-use campana_base::{id::StreamId, time::Timestamp};
+use campana_base::{id::StreamId, protobuf::MESH_RECORD_BYTES_MAX, time::Timestamp};
 
 use crate::{
     bulk::GOSSIP_BULK_MESSAGE_BYTES,
     digest::Digest,
     memberlist::{PushNode, PushPull, StreamMessage, encode_stream, encode_stream_plainly},
     part,
-    payload::{FrameCursor, MESH_RECORD_BYTES_MAX, Outline, write_clock, write_uptime},
+    payload::{FrameCursor, Outline, write_clock, write_uptime},
 };
 
 /// Maximum bytes of records that this node sends in one exchange to a peer that expects the whole

@@ -20,3 +20,5 @@ pub mod nflog;
 pub mod on_call;
 pub mod route;
 pub mod silence;
+#[cfg(test)]
+mod vectors;

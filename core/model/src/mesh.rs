@@ -9,12 +9,12 @@ use alloc::{borrow::Cow, vec::Vec};
 
 use campana_base::{
     protobuf::{
-        ProtobufError, Reader, Value, write_bytes, write_delimited, write_message, write_number,
-        write_packed, write_set_bytes, write_set_double, write_set_number,
+        MESH_RECORD_BYTES_MAX, ProtobufError, Reader, Value, write_bytes, write_delimited,
+        write_message, write_number, write_packed, write_set_bytes, write_set_double,
+        write_set_number,
     },
     time::Timestamp,
 };
-use campana_gossip::payload::MESH_RECORD_BYTES_MAX;
 use thiserror::Error;
 
 /// Maximum matchers, annotations and similar items in one record: an empty one takes two bytes on

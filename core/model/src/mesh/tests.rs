@@ -5,10 +5,11 @@ use alloc::{
     vec,
 };
 
-use campana_gossip::{payload::Part, vectors::*};
+use campana_gossip::payload::Part;
 use proptest::{collection::vec as list_of, option, prelude::*};
 
 use super::*;
+use crate::vectors::*;
 
 fn encoded(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     let mut out = Vec::new();

@@ -97,14 +97,14 @@ pub fn from_wire(record: NflogRecord<'_>) -> Result<(Key, Entry), InvalidRecord>
 mod tests {
     use alloc::{string::String, vec, vec::Vec};
 
-    use campana_gossip::{
-        payload::Part,
-        vectors::{S06, hex},
-    };
+    use campana_gossip::payload::Part;
     use proptest::{collection::vec as list_of, prelude::*};
 
     use super::*;
-    use crate::mesh::{Time, nflog_records};
+    use crate::{
+        mesh::{Time, nflog_records},
+        vectors::{S06, hex},
+    };
 
     #[test]
     fn a_recorded_record_becomes_an_entry_and_back() {

@@ -132,14 +132,14 @@ fn from_record(id: &str, matcher: &MatcherRecord<'_>) -> Result<Matcher, Invalid
 mod tests {
     use alloc::{string::ToString as _, vec};
 
-    use campana_gossip::{
-        payload::Part,
-        vectors::{S05, hex},
-    };
+    use campana_gossip::payload::Part;
     use proptest::{collection::vec as list_of, prelude::*, sample::select};
 
     use super::{super::size::wire_size, *};
-    use crate::mesh::{CommentRecord, silence_records};
+    use crate::{
+        mesh::{CommentRecord, silence_records},
+        vectors::{S05, hex},
+    };
 
     fn encoded(record: &SilenceRecord<'_>) -> Vec<u8> {
         let mut out = Vec::new();

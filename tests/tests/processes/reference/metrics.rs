@@ -134,7 +134,7 @@ fn scrape_samples(detail: MetricLabels) -> String {
     let mut gossip = Gossip::default();
     gossip.record_ping(&name, 0.0);
     gossip.add_state("x");
-    gossip.set_clock_offsets([(name.clone(), ClockOffset::from_seconds(0.0))]);
+    gossip.set_clock_offsets([(name.clone(), ClockOffset::default())]);
     let cluster = ClusterView {
         name: name.clone(),
         status: Status::Ready,
