@@ -23,7 +23,8 @@ mod timing;
 use std::{ops::Range, process::ExitCode};
 
 use campana_tests::{
-    drivers::{built_program, process},
+    drivers::built_program,
+    process,
     scenario::{Scenario, simulated},
     trials,
 };

@@ -3,7 +3,6 @@
 mod build;
 mod client;
 pub(crate) mod launcher;
-pub mod process;
 pub mod program;
 
 use std::{

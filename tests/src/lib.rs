@@ -16,6 +16,7 @@ pub mod mail_sink;
 pub mod mock;
 pub mod nginx;
 pub mod probe;
+pub mod process;
 pub mod relay;
 pub mod shim;
 pub mod sink;

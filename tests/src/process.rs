@@ -20,8 +20,7 @@ use campana_sim_world::scenario::{
     play::{Outcome, Target, play},
 };
 
-use super::EXACT;
-use crate::host::Host;
+use crate::{drivers::EXACT, host::Host};
 
 /// A notification can be early only by the time that reading the clocks takes. A late one is moved
 /// into its window before the check.

@@ -7,7 +7,7 @@ use campana_base::text;
 use crate::{
     HttpConfig, Outcome, Secret, SecretSource,
     http::{Auth, TextSource},
-    outcome::{Cause, fail, retry},
+    outcome::{FailureReason, fail, retry},
 };
 
 /// The files that one attempt reads, each once, and their contents with whitespace trimmed.
@@ -126,11 +126,11 @@ impl Files {
             }
             Err(why) if *is_own => {
                 let error = format!("unable to read {role} {path}: {why}");
-                Err(fail(error).with_cause(Cause::FileReadError))
+                Err(fail(error).with_cause(FailureReason::FileReadError))
             }
             Err(why) => {
                 let error = format!("Post \"<redacted>\": unable to read {role} {path}: {why}");
-                Err(retry(error).with_cause(Cause::RequestError))
+                Err(retry(error).with_cause(FailureReason::RequestError))
             }
         }
     }

@@ -45,7 +45,7 @@ pub mod url;
 pub use self::{
     exchange::{Exchange, HttpResponse, SendError, SendErrorKind},
     http::HttpConfig,
-    outcome::{Cause, Outcome},
+    outcome::{FailureReason, Outcome},
     redirect::Redirects,
     request::{Request, Sender},
     secret::{Environment, Secret, SecretSource},

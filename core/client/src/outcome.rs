@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 use core::fmt;
 
-pub use campana_base::metric::FailureReason as Cause;
+pub use campana_base::metric::FailureReason;
 
 /// How one attempt ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,7 +15,7 @@ pub enum Outcome {
         /// The error message, without secrets.
         error: String,
         /// The class for metrics.
-        cause: Cause,
+        cause: FailureReason,
         /// How long the server asked the client to wait.
         retry_after: Option<core::time::Duration>,
     },
@@ -24,7 +24,7 @@ pub enum Outcome {
         /// The error message, without secrets.
         error: String,
         /// The class for metrics.
-        cause: Cause,
+        cause: FailureReason,
     },
 }
 
@@ -41,7 +41,7 @@ impl Outcome {
 
     /// Sets the class of the error, if there is one.
     #[must_use]
-    pub const fn with_cause(mut self, new: Cause) -> Self {
+    pub const fn with_cause(mut self, new: FailureReason) -> Self {
         match &mut self {
             Self::Delivered => {}
             Self::Retry { cause, .. } | Self::Fail { cause, .. } => *cause = new,
@@ -52,10 +52,10 @@ impl Outcome {
 
 /// Returns a permanent failure.
 pub fn fail(error: impl fmt::Display) -> Outcome {
-    Outcome::Fail { error: error.to_string(), cause: Cause::Other }
+    Outcome::Fail { error: error.to_string(), cause: FailureReason::Other }
 }
 
 /// Returns a retryable failure.
 pub fn retry(error: impl fmt::Display) -> Outcome {
-    Outcome::Retry { error: error.to_string(), cause: Cause::Other, retry_after: None }
+    Outcome::Retry { error: error.to_string(), cause: FailureReason::Other, retry_after: None }
 }

@@ -9,7 +9,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use campana_base::time::Timestamp;
 
 use crate::{
-    Cause, Environment, Exchange, HttpConfig, HttpResponse, Outcome, Secret,
+    Environment, Exchange, FailureReason, HttpConfig, HttpResponse, Outcome, Secret,
     files::Files,
     header::{self, canonical},
     http::{Auth, TextSource},
@@ -205,7 +205,7 @@ pub fn classify_response(
         error.push_str(": ");
         error.push_str(&shorten(redactor.hide(detail), ERROR_DETAIL_BYTES_MAX));
     }
-    let cause = Cause::of_status(status);
+    let cause = FailureReason::of_status(status);
     let is_retryable =
         (500..600).contains(&status) || status == 429 || also_retry.contains(&status);
     if is_retryable {

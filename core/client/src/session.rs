@@ -18,7 +18,7 @@ use crate::{
     files::Files,
     http::Auth,
     oauth2::{AuthStyle, Client, RequestContext, TokenResult},
-    outcome::{Cause, fail, retry},
+    outcome::{FailureReason, fail, retry},
     redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
     request,
     secret::MASK,
@@ -204,7 +204,7 @@ impl HttpSession {
         };
         match request::exchange(request, sender, &self.files, token.as_ref(), &mut self.hidden) {
             Ok(exchange) => Next::Send(exchange),
-            Err(outcome) => Next::Done(outcome.with_cause(Cause::RequestError)),
+            Err(outcome) => Next::Done(outcome.with_cause(FailureReason::RequestError)),
         }
     }
 
@@ -231,7 +231,7 @@ impl HttpSession {
             }
             Err(why) => {
                 let error = format!("{}{why}", self.error_prefix());
-                Next::Done(fail(error).with_cause(Cause::RequestError))
+                Next::Done(fail(error).with_cause(FailureReason::RequestError))
             }
         }
     }
@@ -289,14 +289,14 @@ impl HttpSession {
             return if error.kind == SendErrorKind::Invalid { fail(error) } else { retry(error) };
         };
         let mut message = self.hidden.hide(&error.message);
-        let mut cause = Cause::RequestError;
+        let mut cause = FailureReason::RequestError;
         if let Some(timeout) = request.timeout
             && error.kind == SendErrorKind::Timeout
         {
             let name = sender.name;
             let limit = format_go_duration(timeout);
             message += &format!(": configured {name} timeout reached ({limit})");
-            cause = Cause::ContextDeadlineExceeded;
+            cause = FailureReason::ContextDeadlineExceeded;
         }
         let text = self.error_prefix() + &message;
         let is_final = error.kind == SendErrorKind::Invalid || !request.retries_transport;

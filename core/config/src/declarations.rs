@@ -4,7 +4,12 @@ use alloc::{collections::BTreeSet, vec::Vec};
 
 use campana_client::schema::{DeclaredKey, Describe as _, Section};
 
-use crate::{extensions::ExtensionsKey, raw::FileKey, tls::GossipTlsKey, walk::MAIN, web::WebKey};
+use crate::{extensions::ExtensionsKey, raw::FileKey, tls::GossipTlsKey, web::WebKey};
+
+/// The top-level section of the main file.
+pub(super) const MAIN: &str = "configuration";
+/// The top-level section of the extensions file.
+pub(super) const EXTENSIONS: &str = "extensions_file";
 
 /// Returns the sections `configuration`, `extensions_file`, `web_config` and `cluster_tls_config`,
 /// which are the top levels of files. Every other section follows the first one that contains it.

@@ -10,6 +10,7 @@ use campana_yaml::{Abort, Cursor, Log, Node, Problem};
 
 use crate::{
     Config, ConfigError, LoadOptions, Origin, Warning,
+    declarations::{EXTENSIONS, MAIN},
     documents::second_document,
     error::CONFIG_PROBLEMS_MAX,
     expand::{self, Expansion, References},
@@ -19,7 +20,7 @@ use crate::{
     raw, resolve,
     secret_files::PathLocations,
     source::{decode, file_problem},
-    walk::{EXTENSIONS, MAIN, Schema},
+    walk::Schema,
 };
 
 /// Loads a configuration, which may be [joined](crate::join_extensions) with an extensions file.

@@ -21,7 +21,8 @@ use crate::{
     Config,
     access::{Actor, Permission, phone},
     connection::Syntax,
-    walk::{EXTENSIONS, MAIN, Place, Schema},
+    declarations::{EXTENSIONS, MAIN},
+    walk::{Place, Schema},
 };
 
 /// The minimum length of a value that is masked in errors. A shorter one would garble them.

@@ -27,13 +27,11 @@ use crate::{
         File,
         inhibit::{InhibitRule, Side},
         receiver,
+        receiver::FALLBACK_AFTER,
         route::Route,
     },
     source::file_problem,
 };
-
-/// How long a receiver is retried before its fallback is notified, unless `on_failure` sets it.
-pub(crate) const FALLBACK_AFTER: Duration = Duration::from_secs(300);
 
 /// Resolves a file. The caller, which has the source text, sets the hash.
 ///

@@ -12,10 +12,11 @@ use campana_yaml::{Cursor, Log, Node, ProblemKind};
 
 use crate::{
     Config, TemplateFile,
+    declarations::MAIN,
     expand::{OPENING, substitute},
     extensions,
     source::decode,
-    walk::{MAIN, Place, Schema},
+    walk::{Place, Schema},
 };
 
 /// The consequences of a rollback, each as `FILE:LINE...: text`.

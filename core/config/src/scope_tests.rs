@@ -1,11 +1,10 @@
 //! Which notifications share an endpoint and a rate limit, and which responses are a rate limit.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
-use core::assert_matches;
-use core::time::Duration;
+use core::{assert_matches, time::Duration};
 
 use campana_base::time::Timestamp;
-use campana_client::{Cause, HttpResponse, Outcome, SessionInput};
+use campana_client::{FailureReason, HttpResponse, Outcome, SessionInput};
 use campana_integrations::{
     Job, Step,
     fixture::{attempt, firing, job, notification},
@@ -170,11 +169,13 @@ fn rate_limit(name: &str, status: u16, header: bool, body: &str) -> Option<Optio
     let mut attempt = attempt();
     assert!(matches!(attempt.step(&job, SessionInput::Start), Step::Send(_)), "{name}");
     match attempt.step(&job, SessionInput::Sent(Ok(response))) {
-        Step::Done(Outcome::Retry { cause: Cause::RateLimited, retry_after, .. }) => {
+        Step::Done(Outcome::Retry { cause: FailureReason::RateLimited, retry_after, .. }) => {
             assert_eq!(attempt.kept().memory, None, "{name}");
             Some(retry_after)
         }
-        Step::Done(Outcome::Fail { cause: Cause::RateLimited, .. }) => panic!("{name} gives up"),
+        Step::Done(Outcome::Fail { cause: FailureReason::RateLimited, .. }) => {
+            panic!("{name} gives up")
+        }
         _ => None,
     }
 }
@@ -232,5 +233,5 @@ fn wechat_limits_messages_as_well_as_tokens() {
     attempt.step(&job, SessionInput::Start);
     attempt.step(&job, ok(r#"{"access_token":"t"}"#));
     let step = attempt.step(&job, ok(r#"{"errcode":45009}"#));
-    assert_matches!(step, Step::Done(Outcome::Retry { cause: Cause::RateLimited, .. }));
+    assert_matches!(step, Step::Done(Outcome::Retry { cause: FailureReason::RateLimited, .. }));
 }

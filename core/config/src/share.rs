@@ -9,8 +9,9 @@ use campana_integrations::integration::placeholder;
 use campana_yaml::{Form, Node, Out, Problem, Scalar, Value, emit::Key};
 
 use crate::{
+    declarations::{EXTENSIONS, MAIN},
     extensions::{Texts, join_extensions, split, split_extensions},
-    walk::{EXTENSIONS, MAIN, Schema},
+    walk::Schema,
 };
 
 /// The reason why a configuration cannot be reduced.

@@ -10,11 +10,6 @@ use once_cell::race::OnceBox;
 
 use crate::declarations::file_sections;
 
-/// The top-level section of the main file.
-pub(super) const MAIN: &str = "configuration";
-/// The top-level section of the extensions file.
-pub(super) const EXTENSIONS: &str = "extensions_file";
-
 /// The declared keys of both files, by section.
 pub(super) struct Schema(BTreeMap<&'static str, Vec<DeclaredKey>>);
 

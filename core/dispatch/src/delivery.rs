@@ -27,7 +27,6 @@ use alloc::{
 };
 use core::time::Duration;
 
-pub use self::queue::INTEGRATION_SENDS_MAX;
 use self::{
     accounts::Accounts,
     memories::Memories,
@@ -38,12 +37,13 @@ use self::{
 pub use self::{
     accounts::TokenFileError,
     backoff::{RATE_LIMIT_WAIT_MAX, RETRY_WAIT_MAX},
-    effect::{Failure, FailureScope, Polled, Progress, SentMessage},
-    state::IntentWrite,
-};
-pub use self::{
-    effect::{Attempted, Effect, End, Finished, HealthEffect, Ids, Objection, StepDone, StepWork},
+    effect::{
+        Attempted, Effect, End, Failure, FailureScope, Finished, HealthEffect, Ids, Objection,
+        Polled, Progress, SentMessage, StepDone, StepWork,
+    },
     plan::{Basis, Hashes, Plan, Role},
+    queue::INTEGRATION_SENDS_MAX,
+    state::IntentWrite,
 };
 
 use campana_base::{
@@ -54,7 +54,7 @@ use campana_base::{
     timer::Timers,
 };
 use campana_client::{
-    Cause, Environment, HttpResponse, Outcome, SendError, SendErrorKind, SessionInput,
+    Environment, FailureReason, HttpResponse, Outcome, SendError, SendErrorKind, SessionInput,
     outcome::retry, redactor::Redactor,
 };
 use campana_integrations::{
@@ -421,7 +421,7 @@ impl Deliveries {
             return false;
         }
         let error = String::from("internal error: a step of the notification panicked");
-        self.on_outcome(now, id, Outcome::Fail { error, cause: Cause::Other });
+        self.on_outcome(now, id, Outcome::Fail { error, cause: FailureReason::Other });
         true
     }
 
@@ -697,7 +697,7 @@ impl Deliveries {
             }
             Outcome::Retry { error, cause, retry_after } => {
                 let (scope, wait_max) = match cause {
-                    Cause::RateLimited => (FailureScope::RateLimit, RATE_LIMIT_WAIT_MAX),
+                    FailureReason::RateLimited => (FailureScope::RateLimit, RATE_LIMIT_WAIT_MAX),
                     _ if delivery.is_unreachable => (FailureScope::Endpoint, RETRY_WAIT_MAX),
                     _ => (FailureScope::Notification, RETRY_WAIT_MAX),
                 };

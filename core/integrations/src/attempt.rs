@@ -20,7 +20,7 @@ pub use campana_client::SessionInput;
 
 use campana_base::time::Timestamp;
 use campana_client::{
-    Cause, Exchange, HttpResponse, HttpSession, Outcome,
+    Exchange, FailureReason, HttpResponse, HttpSession, Outcome,
     files::Files,
     http::Auth,
     outcome::fail,
@@ -451,7 +451,7 @@ impl Attempt {
         if let Ok(NextAction::Done(outcome, _)) = &turn
             && matches!(
                 outcome,
-                Outcome::Fail { .. } | Outcome::Retry { cause: Cause::ClientError, .. }
+                Outcome::Fail { .. } | Outcome::Retry { cause: FailureReason::ClientError, .. }
             )
             && let Some(again) = self.without_rejected(job)
         {
@@ -493,12 +493,18 @@ impl Attempt {
 
 /// Returns the cause under which an attempt's failure is reported. Like Alertmanager, most
 /// integrations classify only responses, and report every other failure as `other`.
-const fn reported_cause(kind: &Kind, cause: Cause) -> Cause {
+const fn reported_cause(kind: &Kind, cause: FailureReason) -> FailureReason {
     match (cause, kind) {
-        (Cause::AuthError | Cause::ClientError | Cause::RateLimited | Cause::ServerError, _)
-        | (Cause::TemplateError, Kind::Wechat(_))
+        (
+            FailureReason::AuthError
+            | FailureReason::ClientError
+            | FailureReason::RateLimited
+            | FailureReason::ServerError,
+            _,
+        )
+        | (FailureReason::TemplateError, Kind::Wechat(_))
         | (_, Kind::Pagerduty(_)) => cause,
-        _ => Cause::Other,
+        _ => FailureReason::Other,
     }
 }
 

@@ -3,7 +3,7 @@
 use alloc::{format, string::String};
 
 use campana_client::{
-    Cause, HttpResponse, Outcome,
+    FailureReason, HttpResponse, Outcome,
     redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
 };
 use serde_json::Value as Json;
@@ -100,11 +100,11 @@ pub(super) fn judge(
     match (verdict, context.judge_body(response, &[])) {
         (Verdict::RateLimited, _) => context.rate_limited(response, error("rate limited")),
         (Verdict::Rejected, Outcome::Delivered) => {
-            Outcome::Fail { error: error("error response"), cause: Cause::ClientError }
+            Outcome::Fail { error: error("error response"), cause: FailureReason::ClientError }
         }
         (Verdict::Unconfirmed, Outcome::Delivered) => Outcome::Retry {
             error: error("the response does not confirm the message"),
-            cause: Cause::ServerError,
+            cause: FailureReason::ServerError,
             retry_after: None,
         },
         (_, outcome) => outcome,

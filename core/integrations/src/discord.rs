@@ -8,7 +8,7 @@ use alloc::{
 };
 
 use campana_client::{
-    Cause, HttpConfig, Outcome, Request,
+    FailureReason, HttpConfig, Outcome, Request,
     schema::{Context, Url, schema},
     secret::SecretUrl,
 };
@@ -110,7 +110,9 @@ impl Service for DiscordConfig {
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         if let [response, ..] = context.answers {
             let mut outcome = context.judge_body(response, &[]);
-            if let Outcome::Retry { cause: Cause::RateLimited, retry_after, .. } = &mut outcome {
+            if let Outcome::Retry { cause: FailureReason::RateLimited, retry_after, .. } =
+                &mut outcome
+            {
                 *retry_after = rate_limit::wait(url, response).or(*retry_after);
             }
             return Ok(outcome.into());

@@ -20,7 +20,7 @@ use serde_json::Value as Json;
 pub use self::field::JiraText;
 
 use campana_client::{
-    Cause, HttpConfig, HttpResponse, Outcome, Request,
+    FailureReason, HttpConfig, HttpResponse, Outcome, Request,
     outcome::fail,
     redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
     schema::{Any, Context, PromDuration, Url, schema},
@@ -434,7 +434,7 @@ fn require_login(search_response: &HttpResponse) -> Result<(), Outcome> {
         "{SEARCH_PREFIX}the login failed (X-Seraph-LoginReason: {reason}); check the credentials \
          in http_config, and whether the token has expired"
     );
-    Err(Outcome::Fail { error, cause: Cause::of_status(401) })
+    Err(Outcome::Fail { error, cause: FailureReason::of_status(401) })
 }
 
 /// Returns the label by which the group's issue is found again.

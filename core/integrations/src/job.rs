@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, string::String, sync::Arc};
 
 use crate::Integration;
-pub use campana_client::{Cause, Environment, Outcome};
+pub use campana_client::{Environment, FailureReason, Outcome};
 
 use campana_base::{
     hash::Fingerprint,

@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use campana_base::url::{COMPONENT, escape};
 use campana_client::{
-    Cause, HttpConfig, Outcome, Request, Secret,
+    FailureReason, HttpConfig, Outcome, Request, Secret,
     outcome::fail,
     request::RETRY_AFTER_MAX,
     schema::{Context, Url, schema},
@@ -129,7 +129,9 @@ impl Service for MatrixConfig {
                 wait = body["retry_after_ms"].as_u64().map(Duration::from_millis);
                 if body["event_id"].is_string() { Verdict::Accepted } else { Verdict::Unconfirmed }
             });
-            if let Outcome::Retry { cause: Cause::RateLimited, retry_after, .. } = &mut outcome {
+            if let Outcome::Retry { cause: FailureReason::RateLimited, retry_after, .. } =
+                &mut outcome
+            {
                 *retry_after = retry_after.or(wait.map(|it| it.min(RETRY_AFTER_MAX)));
             }
             return Ok(outcome.into());

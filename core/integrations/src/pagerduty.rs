@@ -13,7 +13,7 @@ use serde_json::{Map, Value as Json};
 
 pub use self::config::PagerdutyConfig;
 
-use campana_client::{Cause, Outcome, Request, outcome::fail};
+use campana_client::{FailureReason, Outcome, Request, outcome::fail};
 
 use crate::{
     constraint::{
@@ -204,7 +204,7 @@ impl Service for PagerdutyConfig {
             return Ok(match outcome {
                 // API v1 reports a rate limit with 403 instead of 429.
                 Outcome::Retry { error, retry_after, .. } if is_v1 && response.status == 403 => {
-                    Outcome::Retry { error, cause: Cause::RateLimited, retry_after }.into()
+                    Outcome::Retry { error, cause: FailureReason::RateLimited, retry_after }.into()
                 }
                 outcome => outcome.into(),
             });
@@ -221,7 +221,9 @@ impl Service for PagerdutyConfig {
         let texts = self.texts(&mut render, key);
         render.finish()?;
         if texts.key.is_empty() {
-            return Err(fail(format!("{what} key cannot be empty")).with_cause(Cause::ConfigError));
+            return Err(
+                fail(format!("{what} key cannot be empty")).with_cause(FailureReason::ConfigError)
+            );
         }
         let write = if is_v1 { Texts::event_v1 } else { Texts::event_v2 };
         let mut event = write(&texts, context, &details);

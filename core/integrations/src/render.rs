@@ -26,7 +26,7 @@ use core::cell::{Cell, OnceCell, RefCell};
 
 use campana_base::time::Timestamp;
 use campana_client::{
-    Cause, Outcome,
+    FailureReason, Outcome,
     outcome::fail,
     schema::{Any, NotFinite, retype},
 };
@@ -350,9 +350,8 @@ impl<'a> Render<'a> {
     /// A permanent failure of the attempt, if the template of a required field failed.
     pub fn finish(&self) -> Result<(), Outcome> {
         match &self.error {
-            Some(error) => {
-                Err(fail(format!("failed to template: {error}")).with_cause(Cause::TemplateError))
-            }
+            Some(error) => Err(fail(format!("failed to template: {error}"))
+                .with_cause(FailureReason::TemplateError)),
             None => Ok(()),
         }
     }

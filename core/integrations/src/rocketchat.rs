@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use campana_base::time::Timestamp;
 use campana_client::{
-    Cause, HttpConfig, HttpResponse, Outcome, Request, Secret,
+    FailureReason, HttpConfig, HttpResponse, Outcome, Request, Secret,
     outcome::retry,
     redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
     request::RETRY_AFTER_MAX,
@@ -286,7 +286,7 @@ fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
             Outcome::Delivered => format!("error response from Rocketchat: {RATE_LIMITED}"),
         };
         let retry_after = context.retry_after(response).or_else(|| reset_after(context, response));
-        return Outcome::Retry { error, cause: Cause::RateLimited, retry_after };
+        return Outcome::Retry { error, cause: FailureReason::RateLimited, retry_after };
     }
     if outcome != Outcome::Delivered || response.is_see_other_without("success") {
         return outcome;
@@ -302,5 +302,5 @@ fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     let why = json["error"].as_str().unwrap_or_default();
     let why = shorten(context.hide(why), ERROR_DETAIL_BYTES_MAX);
     let error = format!("error response from Rocketchat: {why}");
-    Outcome::Fail { error, cause: Cause::ClientError }
+    Outcome::Fail { error, cause: FailureReason::ClientError }
 }

@@ -25,7 +25,7 @@ pub use campana_client::{
 
 use campana_base::time::Timestamp;
 use campana_client::{
-    Cause, Environment, HttpConfig, HttpResponse, Outcome, Secret, SendError,
+    Environment, FailureReason, HttpConfig, HttpResponse, Outcome, Secret, SendError,
     files::Files,
     redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
     request,
@@ -343,7 +343,7 @@ impl<'a> AttemptContext<'a> {
         }
         let body = self.hide(&String::from_utf8_lossy(&response.body));
         let error = format!("error response: {}", shorten(body, ERROR_DETAIL_BYTES_MAX));
-        Outcome::Fail { error, cause: Cause::ClientError }
+        Outcome::Fail { error, cause: FailureReason::ClientError }
     }
 
     /// Returns the wait that the `Retry-After` header of a response asks for.
@@ -353,7 +353,11 @@ impl<'a> AttemptContext<'a> {
 
     /// Makes the outcome of a rate limit that the service reports in the body of a response.
     pub(super) fn rate_limited(&self, response: &HttpResponse, error: String) -> Outcome {
-        Outcome::Retry { error, cause: Cause::RateLimited, retry_after: self.retry_after(response) }
+        Outcome::Retry {
+            error,
+            cause: FailureReason::RateLimited,
+            retry_after: self.retry_after(response),
+        }
     }
 
     /// Redacts the request's secrets from `text`, for error messages.

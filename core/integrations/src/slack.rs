@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 pub use self::config::SlackConfig;
 
 use campana_client::{
-    Cause, HttpConfig, HttpResponse, Outcome, Request, Secret, SecretSource,
+    FailureReason, HttpConfig, HttpResponse, Outcome, Request, Secret, SecretSource,
     http::Auth,
     redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
     secret::SecretUrl,
@@ -192,7 +192,7 @@ impl SlackConfig {
         }
         let body = String::from_utf8_lossy(&response.body);
         let shown = |text: &str| shorten(context.hide(text), ERROR_DETAIL_BYTES_MAX);
-        let cause = Cause::ClientError;
+        let cause = FailureReason::ClientError;
         let is_json = response
             .header("content-type")
             .is_some_and(|kind| kind.starts_with("application/json"));
@@ -219,7 +219,7 @@ impl SlackConfig {
                 return (context.rate_limited(response, error), None);
             }
             if TRANSIENT.contains(&&*why) {
-                let cause = Cause::ServerError;
+                let cause = FailureReason::ServerError;
                 return (Outcome::Retry { error, cause, retry_after: None }, None);
             }
             return (Outcome::Fail { error, cause }, None);

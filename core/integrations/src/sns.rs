@@ -25,7 +25,7 @@ use campana_base::{
     url::{escape_query, split_userinfo},
 };
 use campana_client::{
-    Cause, Environment, HttpConfig, HttpResponse, Outcome, Request,
+    Environment, FailureReason, HttpConfig, HttpResponse, Outcome, Request,
     http::Auth,
     outcome::{fail, retry},
     schema::{Context, schema, url},
@@ -402,7 +402,7 @@ const TRIES_MAX: usize = 3;
 /// topic.
 fn is_retried_in_attempt(context: &AttemptContext<'_>, response: &HttpResponse) -> bool {
     let outcome = classify_publish(context, response);
-    matches!(outcome, Outcome::Retry { cause, .. } if cause != Cause::RateLimited)
+    matches!(outcome, Outcome::Retry { cause, .. } if cause != FailureReason::RateLimited)
 }
 
 /// Classifies a response to `Publish`. A page from an intermediary, such as a proxy, is not a

@@ -14,7 +14,7 @@ use core::time::Duration;
 
 use campana_base::time::Timestamp;
 use campana_client::{
-    Cause, HttpConfig, HttpResponse, Outcome, Request, Secret,
+    FailureReason, HttpConfig, HttpResponse, Outcome, Request, Secret,
     outcome::retry,
     redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
     request::RETRY_AFTER_MAX,
@@ -322,7 +322,7 @@ fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
         return Outcome::Delivered;
     }
     let Ok(json) = serde_json::from_slice::<Json>(&response.body) else {
-        let cause = Cause::of_status(response.status);
+        let cause = FailureReason::of_status(response.status);
         let body = String::from_utf8_lossy(&response.body);
         let body = shorten(context.hide(&body), ERROR_DETAIL_BYTES_MAX);
         let error = format!(
@@ -342,7 +342,11 @@ fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     let retry_after = json["parameters"]["retry_after"].as_u64().map(Duration::from_secs);
     Outcome::Retry {
         error: format!("telegram: {description} ({code})"),
-        cause: if retry_after.is_some() { Cause::RateLimited } else { Cause::of_status(code) },
+        cause: if retry_after.is_some() {
+            FailureReason::RateLimited
+        } else {
+            FailureReason::of_status(code)
+        },
         retry_after: retry_after
             .map(|wait| wait.min(RETRY_AFTER_MAX))
             .or_else(|| context.retry_after(response)),

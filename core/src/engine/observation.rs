@@ -7,7 +7,7 @@ use campana_base::{
     id::{AlertId, DeliveryId, FlushId, SendId},
     time::{Now, Timestamp},
 };
-use campana_client::Cause;
+use campana_client::FailureReason;
 use campana_config::{Config, settings::Settings};
 use campana_dispatch::{
     delivery::{Attempted, Deliveries, Finished},
@@ -118,7 +118,7 @@ pub(super) enum Observation<'a> {
     /// An attempt has ended.
     Attempted(&'a Attempted),
     /// That attempt will be retried, and its error differs from the one before.
-    NewError(&'a Attempted, Cause),
+    NewError(&'a Attempted, FailureReason),
     /// A request was cancelled.
     Canceled(SendId),
     /// A delivery has ended or was skipped.

@@ -18,11 +18,9 @@ use campana_labels::{Matcher, Op};
 use crate::{
     changes::fingerprint,
     short_link::{self, LinkStamp, ShortLink},
+    subject::FALLBACK_LABEL,
     value::{Alert, Data, Pair, Value},
 };
-
-/// The label that a fallback notification adds to its alerts. The stored alerts do not have it.
-pub(super) const FALLBACK_LABEL: &str = "undelivered";
 
 /// Returns the link if `name` asks for it and `value` is a notification or an alert. `root` is the
 /// data of the whole rendering, since an alert does not know the external URL.

@@ -4,10 +4,10 @@ use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 
 use campana_labels::Labels;
 
-use crate::{
-    links::FALLBACK_LABEL,
-    value::{Alert, Data, Kv, Value},
-};
+use crate::value::{Alert, Data, Kv, Value};
+
+/// The label that a fallback notification adds to its alerts. The stored alerts do not have it.
+pub(super) const FALLBACK_LABEL: &str = "undelivered";
 
 /// The labels that name the affected object, the most specific first.
 const OBJECTS: [&str; 14] = [

@@ -8,7 +8,7 @@ use std::{
     path::Path,
 };
 
-use crate::rollback;
+use campana_storage::persist::{NFLOG, SILENCES};
 
 /// The modes of new files and directories, before the umask.
 pub(crate) const FILE: u32 = 0o660;
@@ -34,7 +34,7 @@ pub(crate) fn tighten(directory: &Path) {
     let mut is_shared = false;
     for entry in entries.flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
-        let is_own = name.starts_with("campana.") || rollback::is_alertmanager_file(&name);
+        let is_own = name.starts_with("campana.") || is_alertmanager_file(&name);
         // This is the metadata of a link itself, whose target may be anywhere.
         match entry.metadata() {
             Ok(file) if is_own && file.is_file() => exclude_others(&entry.path(), &file),
@@ -55,4 +55,10 @@ fn exclude_others(path: &Path, metadata: &fs::Metadata) {
         // Only the owner may change a mode, and some file systems have none.
         fs::set_permissions(path, Permissions::from_mode(mode & !OTHERS)).ok();
     }
+}
+
+/// Returns whether a file of the data directory is Alertmanager's, or a copy of one.
+fn is_alertmanager_file(name: &str) -> bool {
+    let stem = name.split_once('.').map_or(name, |(stem, _)| stem);
+    [SILENCES, NFLOG].contains(&stem)
 }

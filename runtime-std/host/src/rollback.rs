@@ -107,12 +107,6 @@ impl Updater {
     }
 }
 
-/// Returns whether a file of the data directory is Alertmanager's, or a copy of one.
-pub(crate) fn is_alertmanager_file(name: &str) -> bool {
-    let stem = name.split_once('.').map_or(name, |(stem, _)| stem);
-    [SILENCES, NFLOG].contains(&stem)
-}
-
 /// Replaces a file, and gives it to the user and group as whom Alertmanager runs, because others
 /// cannot read it. Those own its files, or else the directory.
 fn save(directory: &Path, name: &str, bytes: &[u8]) -> Result<(), String> {

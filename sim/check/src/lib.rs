@@ -4,6 +4,7 @@
 //! that into a [`run`], and [`check`] returns the violations of the invariants.
 
 pub mod check;
+mod defaults;
 mod facts;
 pub mod generate;
 pub mod model;

@@ -12,7 +12,7 @@ use campana_sim_world::{Behaviour, Clock, Fault, Fleet, HostId, HostSpec, Link, 
 
 use self::requests::Requests;
 use crate::{
-    generate::default_settings,
+    defaults::default_settings,
     run::{Flush, LoggedError, Run},
     schedule::{Config, Cut, Event, Outage, OutageKind, Responder, Schedule, Settings},
 };

@@ -7,27 +7,35 @@ use super::{
     source::{Source, after_closing, line_of, sources, words},
 };
 
-/// The source directories of the crates whose top-level modules are separate subjects.
-const CRATES: [&str; 7] = [
-    "core/base/src/",
-    "core/model/src/",
-    "core/storage/src/",
-    "core/snapshot/src/",
-    "core/dispatch/src/",
-    "core/web/src/",
-    "core/src/",
+/// The template interpreter is recursive: it calls functions that execute templates. So these
+/// modules count as one.
+const INTERPRETER: [&str; 11] = [
+    "arithmetic",
+    "builtin",
+    "compare",
+    "exec",
+    "func",
+    "funcs",
+    "html",
+    "humanize",
+    "method",
+    "parse",
+    "strings",
 ];
 
 #[test]
 fn the_modules_of_a_crate_form_no_cycle() {
     let mut imports = BTreeMap::<String, BTreeSet<String>>::new();
     for source in &sources() {
-        for directory in CRATES {
-            let Some(user) = source.path.strip_prefix(directory).map(module) else { continue };
-            let others = used_modules(source).into_iter().filter(|used| used != user);
-            let paths = others.map(|used| format!("{directory}{used}"));
-            imports.entry(format!("{directory}{user}")).or_default().extend(paths);
-        }
+        let Some((package, path)) = source.path.split_once("src/") else { continue };
+        let node = |module: &str| {
+            let is_interpreter = package == "core/template/" && INTERPRETER.contains(&module);
+            format!("{package}src/{}", if is_interpreter { "exec" } else { module })
+        };
+        let user = node(module(path));
+        let used = Vec::from_iter(used_modules(source).iter().map(|used| node(used)));
+        let others = used.into_iter().filter(|used| *used != user);
+        imports.entry(user.clone()).or_default().extend(others);
     }
     assert!(imports["core/dispatch/src/notifier"].contains("core/dispatch/src/notification_log"));
     report("modules form no cycle; these are in one, or import from one", &in_cycles(imports));
@@ -63,7 +71,8 @@ fn used_modules(source: &Source) -> Vec<String> {
         }
     }
     // A file of depth n reaches the root with n times `super`.
-    let depth = source.core_path().expect("a file of core").split('/').count();
+    let (_, path) = source.path.split_once("src/").expect("a file of a crate");
+    let depth = path.split('/').count();
     for (at, path) in super_paths(code) {
         if path.matches("super::").count() >= depth {
             heads(&code[at + path.len()..], &mut used);
@@ -113,18 +122,20 @@ fn heads(rest: &str, used: &mut Vec<String>) {
 
 #[test]
 fn only_the_wiring_sees_the_engine() {
-    const WIRING: [&str; 3] = ["engine.rs", "engine/flow.rs", "engine/lifecycle.rs"];
+    const WIRING: [&str; 4] =
+        ["engine.rs", "engine/flow.rs", "engine/flow/", "engine/lifecycle.rs"];
+    let is_wiring = |path: &str| WIRING.iter().any(|wiring| path.starts_with(wiring));
     let mut problems = Vec::new();
     for source in &sources() {
         let path = source.path.strip_prefix("core/src/");
-        let Some(path) = path.filter(|path| !WIRING.contains(path)) else { continue };
+        let Some(path) = path.filter(|path| !is_wiring(path)) else { continue };
         let code = &source.product;
         // Inside of `engine`, no component may name the type. Other modules may use it.
         let is_forbidden = |at: &usize| module(path) == "engine" || code[..*at].ends_with("impl ");
         let places = words(code, "Engine").filter(is_forbidden);
         problems.extend(places.map(|at| format!("{}:{}", source.path, line_of(code, at))));
     }
-    report("components never see the engine, and `impl Engine` is in three files", &problems);
+    report("components never see the engine, and `impl Engine` is in the wiring", &problems);
 }
 
 #[test]

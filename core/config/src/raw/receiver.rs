@@ -18,7 +18,9 @@ use super::{
     limit::{Limit, LimitKey},
     on_call::{self, OnCallKey},
 };
-use crate::resolve::FALLBACK_AFTER;
+
+/// How long a receiver is retried before its fallback is notified, unless `on_failure` sets it.
+pub(crate) const FALLBACK_AFTER: Duration = Duration::from_secs(300);
 
 /// A receiver as written.
 #[derive(Debug, Default)]

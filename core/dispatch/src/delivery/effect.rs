@@ -7,7 +7,7 @@ use campana_base::{
     id::{Counter, DeliveryId, ReadId, SendId, WorkId},
     time::Instant,
 };
-use campana_client::{Cause, Exchange, Outcome, SessionInput, smtp::Session};
+use campana_client::{Exchange, FailureReason, Outcome, SessionInput, smtp::Session};
 use campana_integrations::{
     Attempt, Integration, Job, Step,
     follow::{Findings, Reference},
@@ -57,7 +57,7 @@ pub enum Progress {
     /// An effect.
     Effect(Effect),
     /// An attempt that will be retried has failed with another error than the one before.
-    NewError(Box<Attempted>, Cause),
+    NewError(Box<Attempted>, FailureReason),
     /// An attempt failed and will be retried.
     Retrying(DeliveryId, Box<Failure>),
     /// An attempt has sent messages that can be followed. Its outcome comes next.
@@ -237,7 +237,7 @@ pub enum End {
         /// The last error, or the deadline error.
         error: String,
         /// The class for metrics.
-        cause: Cause,
+        cause: FailureReason,
         /// Whether the error is permanent.
         is_final: bool,
     },

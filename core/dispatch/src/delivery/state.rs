@@ -7,7 +7,7 @@ use campana_base::{
     id::{DeliveryId, ReadId, SendId},
     time::Instant,
 };
-use campana_client::{Cause, secret_cache::Account};
+use campana_client::{FailureReason, secret_cache::Account};
 use campana_integrations::{Attempt, Job, News, follow::Poll};
 use campana_model::nflog;
 
@@ -97,7 +97,7 @@ pub(super) struct Delivery {
     /// When the attempt in flight began.
     attempt_began: Option<Instant>,
     first_began: Option<Instant>,
-    last_error: Option<(String, Cause)>,
+    last_error: Option<(String, FailureReason)>,
 }
 
 impl Delivery {
@@ -142,7 +142,7 @@ impl Delivery {
 
     /// Stores an error, and returns it if it differs from the previous one. Only then is it worth
     /// logging.
-    pub(super) fn keep_error(&mut self, error: String, cause: Cause) -> Option<String> {
+    pub(super) fn keep_error(&mut self, error: String, cause: FailureReason) -> Option<String> {
         let is_new = self.last_error.as_ref().is_none_or(|(last, _)| *last != error);
         let changed = is_new.then(|| error.clone());
         self.last_error = Some((error, cause));
@@ -181,16 +181,16 @@ impl Delivery {
             }
             _ => "context deadline exceeded",
         };
-        self.aborted(reason, Cause::ContextDeadlineExceeded)
+        self.aborted(reason, FailureReason::ContextDeadlineExceeded)
     }
 
     pub(super) fn canceled(&self) -> End {
-        self.aborted("context canceled", Cause::ContextCanceled)
+        self.aborted("context canceled", FailureReason::ContextCanceled)
     }
 
     /// Returns the outcome of an aborted delivery. Its last error is more informative than the
     /// reason for the abort, and is all that Alertmanager shows.
-    fn aborted(&self, reason: &str, cause: Cause) -> End {
+    fn aborted(&self, reason: &str, cause: FailureReason) -> End {
         let (error, cause) =
             self.last_error.clone().unwrap_or_else(|| (String::from(reason), cause));
         End::Failed { error, cause, is_final: false }

@@ -186,7 +186,7 @@ fn delivered() -> End {
     End::Delivered(nflog::Reason::FirstNotification)
 }
 
-fn failed(error: &str, cause: Cause, is_final: bool) -> End {
+fn failed(error: &str, cause: FailureReason, is_final: bool) -> End {
     End::Failed { error: error.to_string(), cause, is_final }
 }
 
@@ -298,7 +298,10 @@ fn a_final_error_ends_the_delivery() {
     bench.open(plan());
     let send = bench.next_send();
     bench.respond(send, status(404));
-    assert_eq!(*bench.end(), failed("unexpected status code 404", Cause::ClientError, true));
+    assert_eq!(
+        *bench.end(),
+        failed("unexpected status code 404", FailureReason::ClientError, true)
+    );
     assert_eq!(bench.attempts[0].retried, None);
     assert!(bench.attempts[0].failed);
 }
@@ -328,7 +331,7 @@ fn the_deadline_aborts_a_request() {
     bench.open(plan());
     let send = bench.next_send();
     bench.pass_to(ms(301_000));
-    let cause = Cause::ContextDeadlineExceeded;
+    let cause = FailureReason::ContextDeadlineExceeded;
     assert_eq!(*bench.end(), failed("context deadline exceeded", cause, false));
     assert_eq!(bench.canceled, [send]);
     assert!(bench.attempts[0].failed, "the attempt counts as failed");
@@ -348,7 +351,10 @@ fn the_last_real_error_is_what_a_deadline_reports() {
     let error = SendError { kind: SendErrorKind::Timeout, message: "timeout".to_string() };
     bench.respond(send, Err(error));
     bench.pass_to(ms(301_000));
-    assert_eq!(*bench.end(), failed("unexpected status code 500", Cause::ServerError, false));
+    assert_eq!(
+        *bench.end(),
+        failed("unexpected status code 500", FailureReason::ServerError, false)
+    );
     assert_eq!(bench.attempts[1].retried, None);
 }
 
@@ -373,7 +379,7 @@ fn a_step_that_ends_after_the_deadline_sends_nothing() {
     bench.open(plan());
     bench.pass_to(ms(301_001));
     assert_eq!((bench.work(), bench.sends.len()), (1, 0));
-    let cause = Cause::ContextDeadlineExceeded;
+    let cause = FailureReason::ContextDeadlineExceeded;
     assert_eq!(*bench.end(), failed("context deadline exceeded", cause, false));
 }
 
@@ -486,8 +492,14 @@ fn a_shutdown_cancels_everything() {
     bench.drain();
     assert_eq!(bench.sends.len(), sends, "nothing starts any more");
     assert_eq!(bench.ends.len(), count + 1);
-    assert_eq!(bench.ends[0].end, failed("unexpected status code 500", Cause::ServerError, false));
-    assert_eq!(bench.ends[1].end, failed("context canceled", Cause::ContextCanceled, false));
+    assert_eq!(
+        bench.ends[0].end,
+        failed("unexpected status code 500", FailureReason::ServerError, false)
+    );
+    assert_eq!(
+        bench.ends[1].end,
+        failed("context canceled", FailureReason::ContextCanceled, false)
+    );
     assert_eq!(bench.canceled.len(), INTEGRATION_SENDS_MAX);
     assert!(bench.all.is_empty() && bench.all.deadline().is_none());
     assert!(!bench.respond(send, status(200)));

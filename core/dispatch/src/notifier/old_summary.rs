@@ -8,7 +8,7 @@ use campana_base::{
     id::DeliveryId,
     time::{Instant, Timestamp},
 };
-use campana_client::Cause;
+use campana_client::FailureReason;
 use campana_labels::Severity;
 use campana_model::{
     nflog::{Decision, IntegrationSlot, Key, KeyKind, SkipReason, notified::CLOCK_SKEW_MAX},
@@ -301,7 +301,8 @@ impl Notifier {
         if finished.objection == Some(Objection::Credentials) {
             return HealthEffect::Counts;
         }
-        let is_refusal = *is_final && !matches!(cause, Cause::ConfigError | Cause::FileReadError);
+        let is_refusal = *is_final
+            && !matches!(cause, FailureReason::ConfigError | FailureReason::FileReadError);
         let accepted_at =
             self.old_summaries.queue(&IntegrationSlot::of(&finished.plan.log_key)).accepted_at();
         let is_singled_out =

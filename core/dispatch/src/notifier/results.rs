@@ -152,7 +152,7 @@ impl Notifier {
         cx: &mut Context<'_>,
         mut open: Open,
         finished: &Finished,
-        cause: campana_client::Cause,
+        cause: campana_client::FailureReason,
     ) {
         let now = cx.state.now;
         let plan = &finished.plan;

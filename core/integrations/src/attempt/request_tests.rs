@@ -8,8 +8,8 @@ use alloc::{
 use core::time::Duration;
 
 use campana_client::{
-    Cause, Exchange, HttpConfig, HttpResponse, Outcome, Request, Secret, SecretSource, SendError,
-    SendErrorKind, SessionInput,
+    Exchange, FailureReason, HttpConfig, HttpResponse, Outcome, Request, Secret, SecretSource,
+    SendError, SendErrorKind, SessionInput,
     files::Files,
     http::{Auth, Header, TextSource},
     redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
@@ -143,17 +143,17 @@ fn responses_are_classified() {
         assert_eq!(classified(status, "ignored", &[]), Outcome::Delivered);
     }
     for (status, again, cause) in [
-        (101, false, Cause::Other),
-        (302, false, Cause::Other),
-        (400, false, Cause::ClientError),
-        (401, false, Cause::AuthError),
-        (403, false, Cause::AuthError),
-        (404, false, Cause::ClientError),
-        (418, true, Cause::ClientError),
-        (429, true, Cause::RateLimited),
-        (500, true, Cause::ServerError),
-        (599, true, Cause::ServerError),
-        (600, false, Cause::Other),
+        (101, false, FailureReason::Other),
+        (302, false, FailureReason::Other),
+        (400, false, FailureReason::ClientError),
+        (401, false, FailureReason::AuthError),
+        (403, false, FailureReason::AuthError),
+        (404, false, FailureReason::ClientError),
+        (418, true, FailureReason::ClientError),
+        (429, true, FailureReason::RateLimited),
+        (500, true, FailureReason::ServerError),
+        (599, true, FailureReason::ServerError),
+        (600, false, FailureReason::Other),
     ] {
         let error = alloc::format!("unexpected status code {status}: why");
         let want = if again {
@@ -202,7 +202,7 @@ fn transport_errors_are_retried_unless_the_request_is_invalid() {
         else {
             panic!("not done")
         };
-        let cause = Cause::Other;
+        let cause = FailureReason::Other;
         let want = if again {
             Outcome::Retry { error, cause, retry_after: None }
         } else {

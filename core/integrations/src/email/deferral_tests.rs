@@ -3,7 +3,7 @@
 use alloc::{boxed::Box, collections::BTreeMap, format, string::String, vec::Vec};
 
 use campana_client::{
-    Cause, HttpConfig, Outcome, SendErrorKind, SessionInput, schema::Smarthost,
+    FailureReason, HttpConfig, Outcome, SendErrorKind, SessionInput, schema::Smarthost,
     stream_protocol::IoRequest,
 };
 use campana_labels::nflog::Value;
@@ -87,7 +87,7 @@ fn store(deferred: &str) -> Store {
 
 impl Run {
     fn is_retry(&self) -> bool {
-        matches!(self.outcome, Outcome::Retry { cause: Cause::Other, .. })
+        matches!(self.outcome, Outcome::Retry { cause: FailureReason::Other, .. })
     }
 }
 

@@ -8,7 +8,7 @@ use core::assert_matches;
 
 use campana_base::time::Timestamp;
 use campana_client::{
-    Cause, HttpConfig, HttpResponse, SendError, SendErrorKind, SessionInput,
+    FailureReason, HttpConfig, HttpResponse, SendError, SendErrorKind, SessionInput,
     stream_protocol::IoRequest,
 };
 use campana_labels::Labels;
@@ -52,7 +52,7 @@ fn session(step: Step) -> Session {
 #[track_caller]
 fn error(job: &Job) -> String {
     match attempt().step(job, SessionInput::Start) {
-        Step::Done(Outcome::Fail { error, cause: Cause::Other }) => error,
+        Step::Done(Outcome::Fail { error, cause: FailureReason::Other }) => error,
         step => panic!("{step:?}"),
     }
 }
@@ -214,7 +214,7 @@ fn a_refused_login_is_not_repeated_at_once() {
         let mut attempt = Attempt::new(at(secs), 8, alloc::sync::Arc::clone(&memory));
         let is_tried = match attempt.step(job, SessionInput::Start) {
             Step::Mail(_) => true,
-            Step::Done(Outcome::Retry { error, cause: Cause::Other, .. }) => {
+            Step::Done(Outcome::Retry { error, cause: FailureReason::Other, .. }) => {
                 assert!(error.starts_with("PLAIN auth: 535 5.7.8 no; "), "{error}");
                 assert!(error.contains("refused the login of u"), "{error}");
                 false
@@ -328,7 +328,7 @@ fn the_session_result_decides_the_outcome() {
         session(attempt.step(&job, SessionInput::Start));
         let error = SendError { kind, message: "send RCPT command: 550 no".into() };
         let step = attempt.step(&job, SessionInput::Sent(Err(error)));
-        let Step::Done(Outcome::Retry { error, cause: Cause::Other, .. }) = step else {
+        let Step::Done(Outcome::Retry { error, cause: FailureReason::Other, .. }) = step else {
             panic!("{step:?}")
         };
         assert_eq!(error, "send RCPT command: 550 no");

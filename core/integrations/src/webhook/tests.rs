@@ -8,7 +8,7 @@ use alloc::{
 use core::{str::from_utf8, time::Duration};
 
 use campana_client::{
-    Cause, Exchange, HttpConfig, HttpResponse, Outcome, Secret, SecretSource, SendError,
+    Exchange, FailureReason, HttpConfig, HttpResponse, Outcome, Secret, SecretSource, SendError,
     SendErrorKind, SessionInput,
     http::{Auth, Header, TextSource},
     schema::GoDuration,
@@ -247,7 +247,7 @@ fn unreadable_files_end_the_attempt() {
         done(attempt.clone().step(&job, gone())),
         Outcome::Fail {
             error: "unable to read url_file url: no such file".into(),
-            cause: Cause::Other
+            cause: FailureReason::Other
         }
     );
     let step = attempt.clone().step(&job, SessionInput::File(Ok(vec![0xff])));
@@ -259,7 +259,7 @@ fn unreadable_files_end_the_attempt() {
             error: "Post \"<redacted>\": unable to read basic auth username file user: no such \
                     file"
                 .into(),
-            cause: Cause::Other,
+            cause: FailureReason::Other,
             retry_after: None
         }
     );
@@ -272,7 +272,10 @@ fn an_empty_url_is_an_error() {
     let mut attempt = attempt();
     attempt.step(&job, SessionInput::Start);
     let error = String::from("webhook URL is empty after templating");
-    assert_eq!(done(feed(&mut attempt, &job, " \n")), Outcome::Fail { error, cause: Cause::Other });
+    assert_eq!(
+        done(feed(&mut attempt, &job, " \n")),
+        Outcome::Fail { error, cause: FailureReason::Other }
+    );
 }
 
 #[test]
@@ -288,6 +291,6 @@ fn a_timeout_names_the_configured_limit() {
                 reached (5s)";
     assert_eq!(
         done(attempt.step(&job, SessionInput::Sent(Err(error)))),
-        Outcome::Retry { error: text.into(), cause: Cause::Other, retry_after: None }
+        Outcome::Retry { error: text.into(), cause: FailureReason::Other, retry_after: None }
     );
 }

@@ -32,7 +32,7 @@ use crate::engine::{
 };
 
 /// The result of storing a batch of alerts.
-struct Stored {
+pub(super) struct Stored {
     /// The errors of the invalid alerts.
     errors: Vec<String>,
     /// The number of alerts that were posted as firing.

@@ -9,7 +9,7 @@ use alloc::{
 };
 
 use campana_base::event::Event;
-use campana_client::Cause;
+use campana_client::FailureReason;
 use campana_config::settings::Capability;
 use campana_dispatch::{
     delivery::{Attempted, End, Finished},
@@ -28,7 +28,7 @@ use crate::engine::observation::ObserverContext;
 pub(super) fn retry_warning(
     cx: &ObserverContext<'_>,
     attempt: &Attempted,
-    cause: Cause,
+    cause: FailureReason,
 ) -> Option<Event> {
     let receiver = attempt.receiver.clone();
     let integration = integration_name(&attempt.integration);
@@ -73,7 +73,7 @@ pub(super) fn log_receipt(
     mut log: impl FnMut(Event),
 ) {
     let Undelivered { key, error, alerts, .. } = undelivered;
-    if let Some(event) = of_integration(cx, key, Cause::Other, error) {
+    if let Some(event) = of_integration(cx, key, FailureReason::Other, error) {
         log(event);
     }
     let err = format!("{}/{}: {error}", key.receiver, integration_id_of(key));
@@ -103,7 +103,12 @@ fn of_group(
     }
 }
 
-fn of_integration(cx: &ObserverContext<'_>, key: &Key, cause: Cause, error: &str) -> Option<Event> {
+fn of_integration(
+    cx: &ObserverContext<'_>,
+    key: &Key,
+    cause: FailureReason,
+    error: &str,
+) -> Option<Event> {
     takes_details(cx).then(|| Event::IntegrationFailed {
         receiver: key.receiver.clone(),
         integration: integration_id_of(key).to_string().into(),

@@ -37,7 +37,7 @@ pub enum Report {
     /// The old pages that the integration of a key refuses, although it accepts other messages.
     Refused(Key, Arc<[RefusedPage]>),
     /// An attempt that will be retried has failed with a different error than the previous one.
-    NewError(Box<Attempted>, campana_client::Cause),
+    NewError(Box<Attempted>, campana_client::FailureReason),
     /// Pending alerts were abandoned, and will never be delivered as firing.
     Abandoned(Box<Abandoned>),
     /// A receipt shows that the service could not deliver a message that it had accepted.

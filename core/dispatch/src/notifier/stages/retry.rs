@@ -5,7 +5,7 @@
 //! state.
 
 use campana_base::time::Instant;
-use campana_client::Cause;
+use campana_client::FailureReason;
 use campana_model::alert::firing::started_after;
 
 use super::dedup;
@@ -36,8 +36,13 @@ pub(crate) fn on_failed_attempt(
 
 /// Notes that a delivery has failed after some `attempts`, so that the next flush makes a retry and
 /// not a first attempt.
-pub(crate) fn on_failed_delivery(open: &mut Open, now: Instant, attempts: u32, cause: Cause) {
-    if attempts > 0 && cause != Cause::RateLimited {
+pub(crate) fn on_failed_delivery(
+    open: &mut Open,
+    now: Instant,
+    attempts: u32,
+    cause: FailureReason,
+) {
+    if attempts > 0 && cause != FailureReason::RateLimited {
         open.failed_at.get_or_insert(now);
     }
 }

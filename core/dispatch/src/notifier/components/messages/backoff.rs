@@ -5,7 +5,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use core::{mem::take, time::Duration};
 
 use campana_base::time::Instant;
-use campana_client::{Cause, Outcome};
+use campana_client::{FailureReason, Outcome};
 use campana_integrations::follow::Query;
 
 use super::subject::{Destination, ROUND, Subject};
@@ -121,7 +121,7 @@ impl Backoff {
             Outcome::Retry { cause, retry_after, .. } => {
                 // A temporary error counts as a failure of the poll, but does not delay it.
                 own.extend(now, Some(Duration::ZERO));
-                if *cause == Cause::RateLimited || retry_after.is_some() {
+                if *cause == FailureReason::RateLimited || retry_after.is_some() {
                     let limit = self.accounts.entry(subject.account).or_default();
                     // The polls of one round all meet the same rate limit. Only the first of them
                     // extends the wait, unless a later one has a `Retry-After`.
