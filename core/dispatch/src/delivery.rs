@@ -36,14 +36,15 @@ use self::{
 };
 pub use self::{
     accounts::TokenFileError,
-    backoff::{RATE_LIMIT_WAIT_MAX, RETRY_WAIT_MAX},
-    effect::{
-        Attempted, Effect, End, Failure, FailureScope, Finished, HealthEffect, Ids, Objection,
-        Polled, Progress, SentMessage, StepDone, StepWork,
-    },
-    plan::{Basis, Hashes, Plan, Role},
+    effect::{Attempted, Effect, End, Finished, HealthEffect, Ids, StepDone, StepWork},
+    plan::{Hashes, Plan, Role},
     queue::INTEGRATION_SENDS_MAX,
     state::IntentWrite,
+};
+pub(crate) use self::{
+    backoff::{RATE_LIMIT_WAIT_MAX, RETRY_WAIT_MAX},
+    effect::{Failure, FailureScope, Objection, Polled, Progress, SentMessage},
+    plan::Basis,
 };
 
 use campana_base::{
@@ -150,7 +151,7 @@ impl Deliveries {
     }
 
     /// Begins a delivery. Poll afterwards.
-    pub fn open(&mut self, now: Instant, plan: Plan) -> DeliveryId {
+    pub(crate) fn open(&mut self, now: Instant, plan: Plan) -> DeliveryId {
         let id = DeliveryId(self.next_id.next());
         let due = plan.due;
         self.table.insert(id, Box::new(Delivery::new(now, plan)));
@@ -168,7 +169,7 @@ impl Deliveries {
     }
 
     /// Returns the delivery that a step belongs to.
-    pub fn delivery_at_work(&self, id: WorkId) -> Option<DeliveryId> {
+    pub(crate) fn delivery_at_work(&self, id: WorkId) -> Option<DeliveryId> {
         self.by_work.get(&id).copied()
     }
 
@@ -193,7 +194,7 @@ impl Deliveries {
 
     /// Replaces the content of a delivery that waits for its decision. The new content is current
     /// at `as_of`.
-    pub fn renew(
+    pub(crate) fn renew(
         &mut self,
         id: DeliveryId,
         notification: Arc<Notification>,
@@ -208,7 +209,7 @@ impl Deliveries {
     }
 
     /// Gives a delivery its group's new key after a reload.
-    pub fn rekey(&mut self, id: DeliveryId, group_key: Arc<str>) {
+    pub(crate) fn rekey(&mut self, id: DeliveryId, group_key: Arc<str>) {
         if let Some(delivery) = self.table.get_mut(&id) {
             delivery.plan.log_key.group_key = group_key.clone();
             Arc::make_mut(&mut delivery.plan.notification).group_key = group_key;
@@ -228,7 +229,7 @@ impl Deliveries {
     }
 
     /// Lets a postponed delivery decide now. Poll after the next timeout.
-    pub fn wake(&mut self, now: Instant, id: DeliveryId) {
+    pub(crate) fn wake(&mut self, now: Instant, id: DeliveryId) {
         if self.table.get(&id).is_some_and(|it| matches!(it.state, State::Waiting)) {
             self.timers.set(id, now);
         }
@@ -282,18 +283,18 @@ impl Deliveries {
     }
 
     /// Returns `true` the first time it is called for a delivery.
-    pub fn take_new(&mut self, id: DeliveryId) -> bool {
+    pub(crate) fn take_new(&mut self, id: DeliveryId) -> bool {
         self.table.get_mut(&id).is_some_and(|it| core::mem::take(&mut it.is_new))
     }
 
     /// Returns how many attempts a delivery has made.
-    pub fn attempts(&self, id: DeliveryId) -> u32 {
+    pub(crate) fn attempts(&self, id: DeliveryId) -> u32 {
         self.table.get(&id).map_or(0, |delivery| delivery.attempts)
     }
 
     /// Handles the response to [`Effect::Decide`]. `basis` is the state that the decision is based
     /// on. Poll afterwards.
-    pub fn decided(
+    pub(crate) fn decided(
         &mut self,
         now: Instant,
         id: DeliveryId,
@@ -546,7 +547,7 @@ impl Deliveries {
     /// Starts the attempts for which a slot is free, oldest first. Call it once
     /// `poll_progress` returned `None`, so that all waiting deliveries are queued. Returns whether
     /// there is more to poll.
-    pub fn seat(&mut self, now: Instant, ids: &mut Ids) -> bool {
+    pub(crate) fn seat(&mut self, now: Instant, ids: &mut Ids) -> bool {
         self.unpark(now, ids);
         for id in self.places.assign(now) {
             let delivery = &self.table[&id];
@@ -571,7 +572,7 @@ impl Deliveries {
     }
 
     /// Returns when `time_out_some` must be called next.
-    pub fn deadline(&self) -> Option<Deadline> {
+    pub(crate) fn deadline(&self) -> Option<Deadline> {
         let at = earliest(self.timers.next_at(), self.places.next_at())?;
         Some(Deadline { at, reason: Reason::Delivery })
     }
@@ -587,14 +588,14 @@ impl Deliveries {
     }
 
     /// Returns the deliveries that wait for a decision.
-    pub fn waiting(&self) -> Vec<DeliveryId> {
+    pub(crate) fn waiting(&self) -> Vec<DeliveryId> {
         let is_waiting = |delivery: &Delivery| matches!(delivery.state, State::Waiting);
         self.table.iter().filter(|(_, it)| is_waiting(it)).map(|(id, _)| *id).collect()
     }
 
     /// Returns the ids of all deliveries. Those of one flush are adjacent unless a reload added
     /// some.
-    pub fn ids(&self) -> impl Iterator<Item = DeliveryId> {
+    pub(crate) fn ids(&self) -> impl Iterator<Item = DeliveryId> {
         self.table.keys().copied()
     }
 

@@ -34,14 +34,19 @@ use core::{cell::Cell, cmp::Reverse, ops::Range, time::Duration};
 
 pub use self::{
     backlog::Backlog,
-    inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration},
+    inherit::{EntryGroups, OldRoutes, group_key, is_outside},
     known_config::KnownConfig,
     ledger::Cause,
-    old_pages::{OLD_PAGES_BYTES_MAX, OLD_PAGES_MAX, OldPage, OldPages, Origin, Stage, page_id},
+    old_pages::OldPages,
     positions::Mover,
     reached::Reached,
-    relocate::{Inheritance, MovedPending},
+    relocate::MovedPending,
     returned::ReturnedEntries,
+};
+pub(crate) use self::{
+    inherit::is_same_integration,
+    old_pages::{OLD_PAGES_BYTES_MAX, OLD_PAGES_MAX, OldPage, Origin, Stage, page_id},
+    relocate::Inheritance,
 };
 
 use alloc::collections::BTreeSet;
@@ -560,7 +565,7 @@ impl NotificationLog {
 
     /// Marks the alerts as unconfirmed that were open in an `old` entry, and that the current one
     /// does not name, so that their resolutions are still sent.
-    pub fn keep_omitted(&mut self, now: Timestamp, key: &Key, old: &Notified) {
+    pub(crate) fn keep_omitted(&mut self, now: Timestamp, key: &Key, old: &Notified) {
         let Some(new) = self.get(key) else { return };
         let omitted = old.open().filter(|hash| !new.is_open(*hash) && !has(&new.resolved, *hash));
         self.mark_unconfirmed(now, key, &Vec::from_iter(omitted));

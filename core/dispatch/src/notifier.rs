@@ -35,7 +35,6 @@ pub use self::{
         lease_message::{LEASES, LeaseMessage},
         reached::{note_deliveries, watch_resolved},
         report::{AcceptedReply, Report, Undelivered},
-        retention::flush_time_max,
         verdict::Wait,
     },
     peer_entry::EntryMerge,

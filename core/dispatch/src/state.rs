@@ -16,10 +16,11 @@ mod timers;
 use alloc::{string::ToString as _, sync::Arc, vec::Vec};
 use core::ops::Range;
 
+pub(crate) use self::restored::Hold;
 pub use self::{
     downtime::{Downtime, NewStart, WakeUp},
     grouping::{GroupChanges, MovedGroup},
-    restored::{Hold, RestoredAlerts},
+    restored::RestoredAlerts,
 };
 
 use campana_base::{

@@ -10,12 +10,12 @@ const FIRST: Duration = Duration::from_millis(500);
 const FACTOR: f64 = 1.5;
 /// The longest wait, also after `Retry-After` on a response that is not a rate limit: a receiver
 /// that is back gets every pending notification within ten seconds.
-pub const RETRY_WAIT_MAX: Duration = Duration::from_secs(9);
+pub(crate) const RETRY_WAIT_MAX: Duration = Duration::from_secs(9);
 /// The longest wait while the endpoint is down. Only a few notifications retry at this rate: with
 /// more, the circuit breaker paces them.
 pub(super) const ENDPOINT_WAIT_MAX: Duration = Duration::from_secs(4);
 /// The longest wait for a rate limit, whatever `Retry-After` says.
-pub const RATE_LIMIT_WAIT_MAX: Duration = Duration::from_secs(60);
+pub(crate) const RATE_LIMIT_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Returns the wait after attempt number `attempt` (from 1), counted from that attempt's start:
 /// `500 ms × 1.5^(attempt−1)` ± 50 %, and at most 80 to 100 % of `max`.

@@ -53,7 +53,7 @@ pub enum Effect {
 
 /// An [`Effect`], or a report that only the node needs.
 #[derive(Debug)]
-pub enum Progress {
+pub(crate) enum Progress {
     /// An effect.
     Effect(Effect),
     /// An attempt that will be retried has failed with another error than the one before.
@@ -68,7 +68,7 @@ pub enum Progress {
 
 /// The messages that a service has accepted in one attempt.
 #[derive(Debug)]
-pub struct SentMessage {
+pub(crate) struct SentMessage {
     pub(crate) plan: Plan,
     pub(crate) references: Vec<Reference>,
     /// The reply code in the text.
@@ -81,14 +81,14 @@ pub struct SentMessage {
 
 /// The result of a poll.
 #[derive(Debug)]
-pub struct Polled {
+pub(crate) struct Polled {
     pub(crate) findings: Findings,
     pub(crate) outcome: Outcome,
 }
 
 /// Details of a failed attempt, for rate limits and circuit breakers.
 #[derive(Debug)]
-pub struct Failure {
+pub(crate) struct Failure {
     pub(crate) scope: FailureScope,
     /// The wait that the service asked for, within its limit.
     pub(crate) retry_after: Option<Duration>,
@@ -98,7 +98,7 @@ pub struct Failure {
 
 /// Which notifications a failure may concern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FailureScope {
+pub(crate) enum FailureScope {
     /// All within the service's rate limit scope.
     RateLimit,
     /// All to the endpoint: there was no connection, or status 502, 503 or 504.
@@ -181,9 +181,9 @@ pub struct Finished {
     /// The number of attempts started.
     pub attempts: u32,
     /// Whether a request was aborted without a response, so that the service may have accepted it.
-    pub is_unsure: bool,
+    pub(crate) is_unsure: bool,
     /// What the last response to a summary of old pages has objected to, if it has said that.
-    pub objection: Option<Objection>,
+    pub(crate) objection: Option<Objection>,
     /// What a failure says about the integration.
     pub health_effect: HealthEffect,
     /// The integration's data for the group's next notification; `None` keeps the stored data.
@@ -194,7 +194,7 @@ pub struct Finished {
 
 /// Why a service has not accepted a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Objection {
+pub(crate) enum Objection {
     /// The message is too large.
     Size,
     /// The credentials are not valid, which says nothing about the message.

@@ -21,7 +21,7 @@ pub struct Plan {
     /// The integration to send it to.
     pub integration: Arc<Integration>,
     /// The wall clock time at which the notification's content was current.
-    pub as_of: Timestamp,
+    pub(crate) as_of: Timestamp,
     /// Since when the notification is pending: since this flush, or an earlier one that failed.
     pub since: Instant,
     /// When the first decision is requested: at once, or after a wait for earlier cluster members.
@@ -33,7 +33,7 @@ pub struct Plan {
     /// The route's repeat interval, for the decision and the log entry.
     pub repeat_interval: Duration,
     /// The basis of the current decision.
-    pub basis: Basis,
+    pub(crate) basis: Basis,
     /// The key in the notification log.
     pub log_key: nflog::Key,
     /// The alert hashes that the log compares and stores; shared by the deliveries of a flush.
@@ -91,7 +91,7 @@ impl Role {
 
 /// The state that a decision to send is based on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Basis {
+pub(crate) struct Basis {
     /// The wall clock time of the decision.
     pub wall: Timestamp,
     /// The timestamp of the log entry that the decision saw.

@@ -131,7 +131,7 @@ pub(crate) fn keys_of<'a>(
 }
 
 /// Returns whether two keys are for the same integration of the same receiver.
-pub fn is_same_integration(one: &Key, other: &Key) -> bool {
+pub(crate) fn is_same_integration(one: &Key, other: &Key) -> bool {
     (&one.receiver, &one.integration, one.index)
         == (&other.receiver, &other.integration, other.index)
 }

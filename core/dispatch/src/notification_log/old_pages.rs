@@ -23,11 +23,11 @@ use super::{Change, NotificationLog};
 
 /// Maximum old pages of one integration, so that an outage of days has bounded memory. The least
 /// important ones beyond it are abandoned. As many again can wait for a resolution or a receipt.
-pub const OLD_PAGES_MAX: usize = 1000;
+pub(crate) const OLD_PAGES_MAX: usize = 1000;
 
 /// Maximum memory of all old pages together. Beyond it, the integration with the most abandons its
 /// least important ones.
-pub const OLD_PAGES_BYTES_MAX: usize = 32 << 20;
+pub(crate) const OLD_PAGES_BYTES_MAX: usize = 32 << 20;
 
 /// The memory of a page besides its strings: the page itself, and its nodes in the tables.
 const PAGE_BYTES: usize = 400;
@@ -36,7 +36,7 @@ const _: () = assert!(size_of::<OldPage>() < PAGE_BYTES);
 
 /// The page of a resolved alert that an integration has not got.
 #[derive(Clone, Debug)]
-pub struct OldPage {
+pub(crate) struct OldPage {
     /// The key under which it was pending, which is that of a group or a digest.
     pub(crate) key: Key,
     /// The resolved alert.
@@ -56,7 +56,7 @@ pub struct OldPage {
 /// Why a page has left its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Origin {
+pub(crate) enum Origin {
     /// It was still undelivered at `old_at`.
     Outage {
         /// When the page became too old to stay in its group.
@@ -75,7 +75,7 @@ pub enum Origin {
 /// What an old page waits for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Stage {
+pub(crate) enum Stage {
     /// For a summary.
     Due,
     /// For the resolution of the summary with this group key and time, or else for its receipt.
@@ -113,7 +113,7 @@ pub(super) struct StoredPages {
 }
 
 /// Returns the ID of an alert's page in a group, which is the same on every member.
-pub fn page_id(group_key: &str, hash: u64) -> u64 {
+pub(crate) fn page_id(group_key: &str, hash: u64) -> u64 {
     xxh64_seeded(group_key.as_bytes(), hash)
 }
 

@@ -41,7 +41,7 @@ pub struct MovedPending {
 /// What becomes of an undelivered page after a reload, a restart or a handoff.
 /// `notifier/facts/inheritance.rs` decides that.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Inheritance {
+pub(crate) enum Inheritance {
     /// It keeps its key.
     Stays,
     /// It goes to these keys, which are at least one.

@@ -336,7 +336,7 @@ impl Notifier {
     }
 
     /// Records that a peer wrote the log entry of a key.
-    pub fn on_peer_entry(&mut self, now: Instant, key: &Key, log: &NotificationLog) {
+    pub(crate) fn on_peer_entry(&mut self, now: Instant, key: &Key, log: &NotificationLog) {
         let delivery = self.open.delivery(key);
         // A request in flight still needs its lease.
         if delivery.is_none_or(|id| !self.deliveries.is_in_attempt(id)) {

@@ -70,7 +70,7 @@ impl Notifier {
     }
 
     /// Takes the evidence in a log entry that a peer has written.
-    pub fn on_peer_delivery(&mut self, cx: &Context<'_>, key: &Key) {
+    pub(crate) fn on_peer_delivery(&mut self, cx: &Context<'_>, key: &Key) {
         let now = cx.state.now;
         // A page that became old before the entry is in one of these by now.
         if self.old_summaries.is_empty() && cx.log.all_pending().next().is_none() {

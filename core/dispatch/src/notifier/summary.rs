@@ -200,7 +200,7 @@ impl Notifier {
 
     /// Counts the notification or summary in a peer's entry, unless the `old` entry had it too.
     #[cold]
-    pub fn count_peer_entry(&mut self, cx: &Context<'_>, key: &Key, old: Option<&Notified>) {
+    pub(crate) fn count_peer_entry(&mut self, cx: &Context<'_>, key: &Key, old: Option<&Notified>) {
         let now = cx.state.now;
         let Some(entry) = cx.log.get(key) else { return };
         let Some(limit) = cx.state.config.limit(&key.receiver) else { return };

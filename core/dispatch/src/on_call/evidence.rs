@@ -129,7 +129,7 @@ pub fn on_delivered(cx: &mut Context<'_>, plan: &Plan) {
 }
 
 /// Handles the resolutions in a peer's log entry. The peer may be one that records no ends.
-pub fn on_peer_entry(
+pub(crate) fn on_peer_entry(
     records: &mut OnCallStore,
     now: Timestamp,
     config: &Config,

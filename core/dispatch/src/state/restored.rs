@@ -33,7 +33,7 @@ pub struct RestoredAlerts {
 
 /// Why an unmuted alert causes no notification for now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hold {
+pub(crate) enum Hold {
     /// The warm-up is not over, and at the stop it was inhibited, or it was muted and is stale.
     Muted,
     /// It is past its own end, and nothing was due for it at the stop.

@@ -170,7 +170,7 @@ impl State {
     }
 
     /// Keeps a single post firing beyond its next check. Returns whether that has moved its end.
-    pub fn hold_post(&mut self, now: Timestamp, id: AlertId, check: Check) -> bool {
+    pub(crate) fn hold_post(&mut self, now: Timestamp, id: AlertId, check: Check) -> bool {
         let mut post = self.single_posts.get(id).expect("the caller has found it");
         let entry = self.alerts.get(id).expect("a single post goes with its alert");
         let to = check.at + CHECK_LEAD;
@@ -184,7 +184,7 @@ impl State {
     }
 
     /// Lets a single post expire like any alert. Returns whether that has moved its end.
-    pub fn release_post(&mut self, now: Timestamp, id: AlertId) -> bool {
+    pub(crate) fn release_post(&mut self, now: Timestamp, id: AlertId) -> bool {
         let Some(post) = self.single_posts.remove(id) else { return false };
         let entry = self.alerts.get_mut(id).expect("a single post goes with its alert");
         entry.watch = Watch::None;

@@ -21,7 +21,7 @@ pub(crate) const PENDING_GRACE: Duration = Duration::from_secs(15 * 60);
 const RESOLUTION_RETRY_MIN: Duration = Duration::from_secs(3600);
 
 /// Returns the longest time that a flush of any route has for its notifications.
-pub fn flush_time_max(config: &Config) -> Duration {
+pub(crate) fn flush_time_max(config: &Config) -> Duration {
     config.tree.iter().map(|route| route.group_interval).fold(FLUSH_TIME_MIN, Duration::max)
 }
 
