@@ -12,7 +12,6 @@ const HIGH: u64 = ONES << 7;
 
 /// Marks the bytes below `n`, which is at most 0x80.
 #[inline]
-#[doc(hidden)]
 pub const fn below(word: u64, n: u8) -> u64 {
     // The subtraction sets the highest bit of a byte below n, in which that bit was clear.
     word.wrapping_sub(ONES * n as u64) & !word & HIGH
@@ -20,7 +19,6 @@ pub const fn below(word: u64, n: u8) -> u64 {
 
 /// Marks the bytes that are `byte`.
 #[inline]
-#[doc(hidden)]
 pub const fn equal(word: u64, byte: u8) -> u64 {
     below(word ^ (ONES * byte as u64), 1)
 }
@@ -33,7 +31,6 @@ pub(crate) const fn equal_with(word: u64, mask: u8, byte: u8) -> u64 {
 
 /// Marks the bytes that are not ASCII, and no others.
 #[inline]
-#[doc(hidden)]
 pub const fn beyond_ascii(word: u64) -> u64 {
     word & HIGH
 }
@@ -47,14 +44,12 @@ pub(crate) const fn full(word: u64) -> u64 {
 
 /// Returns the index of the first marked byte, or 8 if there is none.
 #[inline]
-#[doc(hidden)]
 pub const fn first(marks: u64) -> usize {
     marks.trailing_zeros() as usize / 8
 }
 
 /// Returns how many bytes come before the first that `marks` marks.
 #[inline]
-#[doc(hidden)]
 pub fn run(bytes: &[u8], marks: impl Fn(u64) -> u64) -> usize {
     let mut rest = bytes;
     while let Some((block, after)) = rest.split_first_chunk::<8>() {

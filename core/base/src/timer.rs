@@ -28,7 +28,6 @@ impl<K: Copy + Ord + core::hash::Hash> Timers<K> {
     }
 
     /// Reserves capacity for `count` timers. Does nothing if one is armed.
-    #[doc(hidden)]
     pub fn reserve(&mut self, count: usize) {
         self.by_key.reserve(count);
     }

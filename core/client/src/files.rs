@@ -90,7 +90,6 @@ impl Files {
     }
 
     /// Returns the paths of all files.
-    #[doc(hidden)]
     pub fn paths(&self) -> impl Iterator<Item = &str> {
         self.wanted.iter().map(|wanted| &*wanted.path)
     }

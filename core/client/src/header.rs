@@ -12,7 +12,6 @@ use crate::{
 
 /// Canonicalizes a header name as Go does: `x-api-key` becomes `X-Api-Key`. An invalid name is
 /// returned unchanged.
-#[doc(hidden)]
 pub fn canonical(name: &str) -> String {
     if !is_token(name) {
         return name.to_string();
@@ -28,7 +27,6 @@ pub fn canonical(name: &str) -> String {
 }
 
 /// Returns whether a string is a valid header name or method.
-#[doc(hidden)]
 pub fn is_token(name: impl AsRef<[u8]>) -> bool {
     let name = name.as_ref();
     let symbols = b"!#$%&'*+-.^_`|~";

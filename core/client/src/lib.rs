@@ -19,10 +19,8 @@ pub mod egress;
 pub mod exchange;
 pub mod files;
 pub mod grpc;
-#[doc(hidden)]
 pub mod header;
 pub mod http;
-#[doc(hidden)]
 pub mod http1;
 pub mod http2;
 pub mod oauth2;
@@ -31,7 +29,6 @@ pub mod proxy;
 pub mod redactor;
 pub(crate) mod redirect;
 pub mod request;
-#[doc(hidden)]
 pub mod response;
 pub mod schema;
 pub mod secret;
@@ -39,7 +36,6 @@ pub mod secret_cache;
 pub mod session;
 pub mod smtp;
 pub mod stream_protocol;
-#[doc(hidden)]
 pub mod url;
 
 pub use self::{

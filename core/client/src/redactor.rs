@@ -84,13 +84,11 @@ impl Redactor {
     }
 
     /// Adds the secrets of another redactor.
-    #[doc(hidden)]
     pub fn add_all(&mut self, other: &Self) {
         other.0.iter().for_each(|secret| self.add(secret.expose()));
     }
 
     /// Returns whether there is no secret.
-    #[doc(hidden)]
     #[inline]
     pub const fn is_empty(&self) -> bool {
         self.0.is_empty()

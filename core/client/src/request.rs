@@ -216,7 +216,6 @@ pub fn classify_response(
 }
 
 /// Returns the wait that the `Retry-After` header of a response asks for.
-#[doc(hidden)]
 pub fn requested_wait(now: Timestamp, response: &HttpResponse) -> Option<Duration> {
     let wait = retry_after::parse(response.header("retry-after")?, now)?;
     Some(wait.min(RETRY_AFTER_MAX))

@@ -48,7 +48,6 @@ pub struct Context<'a> {
 }
 
 /// What follows if a warning is ignored.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Harm {
     /// The setting is suspicious.
@@ -67,14 +66,12 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the warnings that have at least some harm, in the order in which they were found.
-    #[doc(hidden)]
     pub fn warnings(&self, least: Harm) -> Vec<Warning> {
         let all = self.warnings.borrow();
         all.iter().filter(|(_, harm)| *harm >= least).map(|(warning, _)| warning.clone()).collect()
     }
 
     /// Records a warning with its harm.
-    #[doc(hidden)]
     pub fn record(&self, problem: Problem, harm: Harm) {
         self.warnings.borrow_mut().push((Warning(problem), harm));
     }

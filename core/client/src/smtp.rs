@@ -118,7 +118,6 @@ pub const REFUSED: &str = "refused";
 
 /// The header of a session's result for each recipient who was deferred with 4xx: the address, a
 /// line feed, and the server's reply.
-#[doc(hidden)]
 pub const TRY_LATER: &str = "try-later";
 
 /// The status of a follow-up session whose recipients were all refused permanently. The server's
@@ -126,11 +125,9 @@ pub const TRY_LATER: &str = "try-later";
 pub(crate) const ALL_REFUSED: u16 = 550;
 
 /// The status of a session whose login the server has refused permanently, with any code.
-#[doc(hidden)]
 pub const LOGIN_REFUSED: u16 = 535;
 
 /// The status of a session whose message exceeds the server's maximum size (RFC 1870).
-#[doc(hidden)]
 pub const TOO_LARGE: u16 = 552;
 
 /// The reply codes for too many recipients in one transaction (RFC 5321, section 4.5.3.1.10).

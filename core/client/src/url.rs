@@ -7,7 +7,6 @@ use campana_base::url;
 pub use campana_base::url::host;
 
 /// The parts of a URL that a request needs. It contains secrets, so it does not implement `Debug`.
-#[doc(hidden)]
 pub struct Target {
     /// The URL without user and fragment, percent-encoded where it must be.
     pub(super) url: String,
@@ -72,7 +71,6 @@ pub fn ascii_name(name: &str) -> Option<Cow<'_, str>> {
 }
 
 /// Decodes `%xx` escapes. Invalid escapes are left unchanged.
-#[doc(hidden)]
 pub fn decode(text: &str) -> String {
     url::decode(text.as_bytes())
 }

@@ -441,7 +441,6 @@ receivers:
 
 /// Returns what a server loads without `--config.file`. Unless it has an extensions file, it gets
 /// a schedule and an escalation for the alerts of `campanactl demo`, which also only log.
-#[doc(hidden)]
 pub fn built_in(has_extensions_file: bool) -> Vec<u8> {
     let (main, demo) = (default_text().as_bytes(), include_bytes!("demo.yml"));
     if has_extensions_file { main.into() } else { join_extensions(main, "(built-in)", demo) }

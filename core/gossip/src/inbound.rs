@@ -131,7 +131,6 @@ impl Inbound {
 
 impl Unread {
     /// Decodes the bytes.
-    #[doc(hidden)]
     pub fn read(self) -> Read {
         let Self { stream, mut reader, chunks } = self;
         reader.reserve(chunks.iter().map(Vec::len).sum());

@@ -302,19 +302,16 @@ impl Cluster {
     }
 
     /// Leaves messages larger than `bytes` to [`next_unread`](Self::next_unread).
-    #[doc(hidden)]
     pub fn set_inline_max(&mut self, bytes: usize) {
         self.streams.inline_max = bytes;
     }
 
     /// Takes the next input to decode on a worker, unless one is being decoded.
-    #[doc(hidden)]
     pub fn next_unread(&mut self, ids: &mut Counter) -> Option<(WorkId, Unread)> {
         self.streams.lend_unread(ids)
     }
 
     /// Handles the result of decoding on a worker. Poll afterwards.
-    #[doc(hidden)]
     pub fn on_read(&mut self, now: Instant, read: Read) {
         self.local.now = now;
         self.streams.reading = None;
@@ -332,7 +329,6 @@ impl Cluster {
 
     /// Handles a worker task that panicked; returns whether it was decoding a stream. That stream
     /// is left to time out.
-    #[doc(hidden)]
     pub fn on_read_lost(&mut self, work: WorkId) -> bool {
         self.streams.reading.take_if(|reading| *reading == work).is_some()
     }
@@ -354,7 +350,6 @@ impl Cluster {
 
     /// As [`broadcast`](Self::broadcast), for numerous records. In a small cluster they go on
     /// streams, where each member gets one copy; packets are repeated and relayed.
-    #[doc(hidden)]
     pub fn broadcast_once(
         &mut self,
         now: Instant,
@@ -455,7 +450,6 @@ impl Cluster {
 
     /// Notices a pause of the process, and then fetches the state of the peers. Call it before
     /// each input. Returns whether there was a pause.
-    #[doc(hidden)]
     pub fn detect_pause(&mut self, now: Instant) -> bool {
         let Some(due) = self.local.timers.next_at() else { return false };
         if now.since(due.max(self.local.continuity.resumed_at)) <= PAUSE_MIN {
@@ -472,13 +466,11 @@ impl Cluster {
     }
 
     /// Takes the wall clock, which may have been set. Call it before each input.
-    #[doc(hidden)]
     pub const fn read_clock(&mut self, now: Now) {
         self.local.clock.read_at = now;
     }
 
     /// Returns how far the clocks of the live campana members are ahead of this host's, by name.
-    #[doc(hidden)]
     pub fn clock_offsets(&self) -> impl Iterator<Item = (Arc<str>, ClockOffset)> {
         let live = self.local.members.by_name().filter(|(_, member)| member.is_live());
         live.filter(|(_, member)| !member.is_foreign)
@@ -486,7 +478,6 @@ impl Cluster {
     }
 
     /// Dials the missing peers now, because the network may have come back. Poll afterwards.
-    #[doc(hidden)]
     pub fn reconnect(&mut self, now: Instant) {
         self.local.now = now;
         let is_enabled = !self.local.settings.reconnect_interval.is_zero();
@@ -497,7 +488,6 @@ impl Cluster {
     }
 
     /// Returns whether a peer is missing, or has just returned and its state is still on the way.
-    #[doc(hidden)]
     pub fn lacks_peer_state(&self) -> bool {
         let is_fetching = |exchange: &Exchange| {
             matches!(exchange.kind, Kind::Sync(SyncReason::Reconnect | SyncReason::Return))
@@ -509,7 +499,6 @@ impl Cluster {
     }
 
     /// Returns when another member has last left or failed.
-    #[doc(hidden)]
     pub const fn last_loss(&self) -> Option<Instant> {
         self.local.lost
     }
@@ -530,19 +519,16 @@ impl Cluster {
     }
 
     /// Returns whether this node lacks what its peers learned while it was paused.
-    #[doc(hidden)]
     pub const fn is_behind(&self) -> bool {
         self.local.continuity.behind_until.is_some()
     }
 
     /// Returns for how long this node, or a peer that it has met, has been running without a gap.
-    #[doc(hidden)]
     pub fn uptime(&self, now: Instant) -> Duration {
         self.local.continuity.uptime(now)
     }
 
     /// Returns whether a live member is known to be an Alertmanager.
-    #[doc(hidden)]
     pub fn is_mixed(&self) -> bool {
         self.local.members.iter().any(|(_, it)| it.is_foreign && it.is_live())
     }
@@ -629,7 +615,6 @@ impl Cluster {
     }
 
     /// Returns the peers that failed, left or were never reached, and are still tried.
-    #[doc(hidden)]
     pub fn missing_peers(&self) -> Vec<MissingPeer> {
         self.dialer.missing_peers().collect()
     }

@@ -147,7 +147,6 @@ impl Attempt {
     }
 
     /// Redacts values from every error and warning, even those of settings that are not secrets.
-    #[doc(hidden)]
     pub fn redact(&mut self, values: &Redactor) {
         self.session.hidden.add_all(values);
         self.redacts_all = true;
@@ -229,7 +228,6 @@ impl Attempt {
     }
 
     /// Returns whether an input certainly ends the attempt without any rendering.
-    #[doc(hidden)]
     pub fn ends_with(&self, job: &Job, fed: &SessionInput) -> bool {
         let Integration { kind, http, .. } = &*job.integration;
         // With OAuth 2.0, the response may be that of the token request.
@@ -239,26 +237,22 @@ impl Attempt {
     }
 
     /// Makes the attempt a poll. Call it before the first step.
-    #[doc(hidden)]
     pub fn set_poll(&mut self, poll: Box<Poll>) {
         self.poll = Some(poll);
     }
 
     /// Returns the poll with its findings so far.
-    #[doc(hidden)]
     pub fn poll(&self) -> Option<&Poll> {
         self.poll.as_deref()
     }
 
     /// Returns whether the attempt is a poll, or has sent messages that can be followed.
-    #[doc(hidden)]
     #[inline]
     pub const fn follows(&self) -> bool {
         self.poll.is_some() || !self.references.is_empty()
     }
 
     /// Takes the messages that a finished attempt has sent.
-    #[doc(hidden)]
     pub fn take_references(&mut self) -> Vec<Reference> {
         core::mem::take(&mut self.references)
     }
@@ -287,39 +281,33 @@ impl Attempt {
     }
 
     /// Returns the warnings so far about recipients who do not get the notification.
-    #[doc(hidden)]
     pub fn unreached(&self) -> &[String] {
         &self.unreached
     }
 
     /// Returns the wall clock of the attempt.
-    #[doc(hidden)]
     pub const fn now(&self) -> Timestamp {
         self.session.now
     }
 
     /// Returns the memory, with the changes of this attempt.
-    #[doc(hidden)]
     pub fn memory(&self) -> &SecretCache {
         &self.session.memory
     }
 
     /// Returns the memory as it was at the last call, if it has changed since.
-    #[doc(hidden)]
     pub fn take_baseline(&mut self) -> Option<Arc<SecretCache>> {
         let baseline = core::mem::replace(&mut self.baseline, self.session.memory.clone());
         (!Arc::ptr_eq(&baseline, &self.baseline)).then_some(baseline)
     }
 
     /// Returns how the request of the last step is serialized, if it is.
-    #[doc(hidden)]
     pub const fn exclusive(&self) -> Option<&Exclusive> {
         self.exclusive.as_ref()
     }
 
     /// Discards the request of the last step, which was not sent. The next step, with
     /// [`SessionInput::Start`], decides again with these account entries and the responses so far.
-    #[doc(hidden)]
     pub fn resume(&mut self, now: Timestamp, accounts: &SecretCache) {
         // The integration's own entries stay: the responses so far are interpreted by them.
         self.session.memory = Arc::new(self.session.memory.with_shared(accounts));

@@ -150,7 +150,6 @@ fn sorted<'a>(alerts: impl Iterator<Item = &'a NotificationAlert>) -> Vec<&'a No
 ///
 /// A missing name equals an empty value, as in Alertmanager. Only annotations can have empty
 /// values.
-#[doc(hidden)]
 pub fn common<'a>(mut sets: impl Iterator<Item = &'a Labels>) -> Labels {
     let Some(first) = sets.next() else { return Labels::empty() };
     let count = first.len();

@@ -32,7 +32,6 @@ const RECIPIENT_KEYS: &str = "agent_id channel device issue_type phone_number pr
 impl Job {
     /// Identifies the endpoint that a circuit breaker may treat as one: the URL or mail server, and
     /// the settings that decide whether a connection to it succeeds. Renders templates.
-    #[doc(hidden)]
     pub fn endpoint(&self, now: Timestamp) -> u64 {
         let mut id = Identity::new(self, now);
         self.integration.kind.address(&mut id);
@@ -53,7 +52,6 @@ impl Job {
 
     /// Identifies the scope to which the service applies a rate limit;
     /// docs/reference/integrations.md has the table. Renders templates.
-    #[doc(hidden)]
     pub fn rate_limit_scope(&self, now: Timestamp) -> u64 {
         let mut id = Identity::new(self, now);
         self.integration.kind.address(&mut id);
@@ -63,7 +61,6 @@ impl Job {
     }
 
     /// Returns a hash of the recipients, as rendered for this notification.
-    #[doc(hidden)]
     pub fn destination(&self, now: Timestamp) -> u64 {
         let (mut id, kind) = (Identity::new(self, now), &self.integration.kind);
         kind.address(&mut id);

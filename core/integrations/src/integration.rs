@@ -377,7 +377,6 @@ const WITH_METRICS: usize = {
 };
 
 /// The names of the integrations, as the metric label `integration` shows them.
-#[doc(hidden)]
 pub const METRIC_NAMES: [&str; WITH_METRICS] = {
     let mut names = [""; WITH_METRICS];
     let (mut index, mut count) = (0, 0);
@@ -392,14 +391,12 @@ pub const METRIC_NAMES: [&str; WITH_METRICS] = {
 };
 
 /// Returns the names of the integrations that page a person.
-#[doc(hidden)]
 pub fn pagers() -> impl Iterator<Item = &'static str> {
     REGISTRY.iter().filter(|row| row.pages).map(|row| row.name)
 }
 
 /// Returns the minimal settings of the integrations under the key `list` of a receiver, or `None`
 /// if that key holds no integrations.
-#[doc(hidden)]
 pub fn placeholder(list: &str) -> Option<&'static str> {
     REGISTRY.iter().find(|row| row.list == list).map(|row| row.placeholder)
 }

@@ -68,7 +68,6 @@ pub fn render(
 }
 
 /// Completes rendered labels with the values that the `failed` ones have in another rendering.
-#[doc(hidden)]
 pub fn fill(labels: &Labels, failed: &[Failed], other: &Labels) -> Labels {
     let found = failed.iter().filter_map(|(name, _)| Some((&**name, other.get(name)?)));
     Labels::from_pairs(labels.iter().chain(found))

@@ -138,7 +138,6 @@ impl<'a> SampleRenderer<'a> {
     }
 
     /// Returns a warning if an integration's replies need a code that its sample message lacks.
-    #[doc(hidden)]
     pub fn missing_code(
         &self,
         receiver: &Arc<str>,
@@ -154,7 +153,6 @@ impl<'a> SampleRenderer<'a> {
 
     /// Returns whether an integration has templates for people, of which none names an alert of a
     /// summary or handles `.IsSummary`.
-    #[doc(hidden)]
     pub fn has_blank_summary(
         &mut self,
         receiver: &Arc<str>,
@@ -186,7 +184,6 @@ impl<'a> SampleRenderer<'a> {
     }
 
     /// Returns whether a defect is a call of a template that is not defined.
-    #[doc(hidden)]
     pub fn lacks_template(&self, defect: &TemplateDefect) -> bool {
         let errors = [false, true].map(|html| self.known.get(&(defect.template.clone(), html)));
         let mut errors = errors.into_iter().flatten().flatten();

@@ -63,17 +63,14 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
 
     /// The minimal settings with which the integration loads, as entries of a YAML flow mapping.
     /// They replace its real settings in a configuration that is reduced for sharing.
-    #[doc(hidden)]
     const PLACEHOLDER: &'static str = "";
 
     /// The constraints that the service puts on fields. docs/reference/fields.md lists them with
     /// their sources, and [`AttemptContext::render`] enforces them.
-    #[doc(hidden)]
     const CONSTRAINTS: &'static [Rule] = &[];
 
     /// Whether a temporary transport error reaches [`turn`](Self::turn), as a response with the
     /// status 0, instead of ending the attempt. For integrations with one request per recipient.
-    #[doc(hidden)]
     const SEES_TRANSPORT_ERRORS: bool = false;
 
     /// Adjusts the HTTP client settings, after [`inherit`](Self::inherit).
@@ -112,7 +109,6 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
 
     /// Returns whether this response to the first request certainly ends the attempt, without any
     /// rendering. That step then needs no worker.
-    #[doc(hidden)]
     fn is_final(&self, _response: &HttpResponse) -> bool {
         false
     }
@@ -124,11 +120,9 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
 
     /// Adds the URL or mail server to `id`. Integrations of one kind with the same address and
     /// connection settings share a circuit breaker.
-    #[doc(hidden)]
     fn identify_address(&self, _id: &mut Identity<'_>) {}
 
     /// Adds the account, chat, channel or key that has a rate limit of its own at the address.
-    #[doc(hidden)]
     fn identify_target(&self, _id: &mut Identity<'_>) {}
 
     /// Adds the settings that decide who gets the notifications, besides the

@@ -262,7 +262,6 @@ impl Metrics {
 
     /// Records `count` escalation steps that an integration of a receiver accepted. A count of zero
     /// only creates the series.
-    #[doc(hidden)]
     pub fn record_escalation_steps(&mut self, receiver: &Arc<str>, count: u64) {
         let all = Arc::make_mut(&mut self.escalation_steps);
         let is_full = all.len() >= METRIC_LABEL_VALUES_MAX && !all.contains_key(receiver);

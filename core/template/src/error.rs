@@ -21,7 +21,6 @@ impl ParseError {
     }
 
     /// Returns the line of the error in the source called `name`.
-    #[doc(hidden)]
     pub fn line(&self, name: &str) -> Option<u32> {
         u32::try_from(self.0.line).ok().filter(|_| self.0.source == name)
     }
@@ -80,7 +79,6 @@ impl ExecError {
 
     /// Returns whether an action calls a template that is not defined, which a missing template
     /// file explains.
-    #[doc(hidden)]
     pub fn is_undefined_template(&self) -> bool {
         self.kind == ExecErrorKind::UndefinedTemplate
     }

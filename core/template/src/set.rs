@@ -95,7 +95,6 @@ impl Set {
     }
 
     /// Returns the same templates, for rendering one message.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_changes(&self, changes: Changes) -> Self {
         Self { changes: Some(Arc::new(changes)), ..self.clone() }
@@ -158,14 +157,12 @@ impl Set {
 
     /// Returns whether a string can render for one receiver and fail for another with the same
     /// alerts, because it does more with the receiver's name than to print it.
-    #[doc(hidden)]
     pub fn may_fail_by_receiver(&self, text: &str) -> bool {
         let inspects = |it: &Program| symbols::inspects_receiver(&it.templates, &it.root);
         text.contains("{{") && self.program(text).iter().flatten().any(inspects)
     }
 
     /// Returns how much of the alerts a string can read. One with a syntax error reads nothing.
-    #[doc(hidden)]
     pub fn alert_use(&self, text: &str) -> AlertUse {
         if !text.contains("{{") {
             return AlertUse::None;

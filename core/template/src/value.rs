@@ -126,7 +126,6 @@ impl Kv {
 
     /// Converts a label set, sharing the strings that `similar` has too. The alerts of a group
     /// differ in few labels.
-    #[doc(hidden)]
     pub fn of_labels(labels: &Labels, similar: &Self) -> Self {
         let text = |bytes| Text::from(str::from_utf8(bytes).expect("labels are UTF-8"));
         let (mut packed, mut known) = (labels.iter_bytes(), similar.pairs());

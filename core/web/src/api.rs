@@ -221,7 +221,6 @@ impl Site {
     /// Returns whether a request is a beat whose body may exceed the limit, as the output of a job
     /// can. The runtime then [routes](Self::route) the request with the [`ReportBody`], even
     /// if that is incomplete.
-    #[doc(hidden)]
     pub fn shortens_body(&self, head: &Head<'_>) -> bool {
         head.raw_path().contains("/heartbeats/")
             && head.content_length().is_none_or(|it| it > OTHER_BODY_MAX as u64)
@@ -229,7 +228,6 @@ impl Site {
     }
 
     /// Returns whether a request is for an endpoint that reads history, without decoding it.
-    #[doc(hidden)]
     pub fn reads_history(&self, head: &Head<'_>) -> bool {
         let wants_history = |page: crate::ui::Page| {
             page.wants_history(Timestamp::EPOCH, &Default::default()).is_some()

@@ -400,7 +400,6 @@ impl<'a> Cursor<'a> {
 
 impl Node {
     /// Returns whether this key of a map with fixed keys has no effect, given the entries after it.
-    #[doc(hidden)]
     pub fn is_overridden(&self, later: &[(Self, Self)]) -> bool {
         let name = self.text().unwrap_or_default();
         // Merged matchers accumulate instead of being replaced.
@@ -443,7 +442,6 @@ fn hint(name: &str, keys: &[&str]) -> String {
 }
 
 /// Returns the word of which `name` is a likely typo. `teams` is not one of `tags`.
-#[doc(hidden)]
 pub fn closest<'a>(name: &str, words: &[&'a str]) -> Option<&'a str> {
     let (steps, word) = words.iter().map(|it| (distance(name, it), *it)).min()?;
     (steps <= 2 && steps * 3 <= name.chars().count()).then_some(word)

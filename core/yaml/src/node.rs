@@ -56,19 +56,16 @@ impl Node {
     }
 
     /// Returns the keys and values of a map; any other value has none.
-    #[doc(hidden)]
     pub fn entries(&self) -> &[(Self, Self)] {
         if let Value::Map(entries) = &self.value { entries } else { &[] }
     }
 
     /// Returns the value of a key in a map. Of a repeated key, the last one counts.
-    #[doc(hidden)]
     pub fn get(&self, key: &str) -> Option<&Self> {
         self.entries().iter().rfind(|it| it.0.text() == Some(key)).map(|it| &it.1)
     }
 
     /// Returns the elements of the list under a key in a map; any other value has none.
-    #[doc(hidden)]
     pub fn items_of(&self, key: &str) -> &[Self] {
         if let Some(Value::List(items)) = self.get(key).map(|it| &it.value) { items } else { &[] }
     }

@@ -161,7 +161,6 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
     }
 
     /// Returns the entries from a key on, in the order of the keys.
-    #[doc(hidden)]
     pub fn iter_from<'a>(
         &'a self,
         key: &K,

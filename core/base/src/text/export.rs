@@ -22,7 +22,6 @@ pub fn for_terminal(text: &str) -> Cow<'_, str> {
 
 /// Returns a CSV cell. Text that a spreadsheet would take for a formula, a number or a date gets a
 /// leading apostrophe.
-#[doc(hidden)]
 pub fn csv_cell(text: &str) -> String {
     let text = for_terminal(text);
     let is_active = |c: char| c.is_numeric() || c.is_whitespace() || "=+-@.'＝＋－＠".contains(c);

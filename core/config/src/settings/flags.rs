@@ -96,7 +96,6 @@ macro_rules! table {
             $($( #[doc(hidden)]
             pub $field: $type, )?)*
             /// The clustering options.
-            #[doc(hidden)]
             pub cluster: Cluster,
             /// The file name under which the binary was invoked.
             #[doc(hidden)]

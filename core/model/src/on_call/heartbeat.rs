@@ -73,7 +73,6 @@ impl Heartbeat {
     }
 
     /// Returns whether an HTTP request needs a `success_text` to be a beat.
-    #[doc(hidden)]
     pub fn has_success_text(&self) -> bool {
         !self.texts.success.is_empty()
     }

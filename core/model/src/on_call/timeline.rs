@@ -52,7 +52,6 @@ impl<'a> Roster<'a> {
     }
 
     /// Returns the response to `GET /api/v2/schedules` for a time.
-    #[doc(hidden)]
     pub fn json(&self, at: Timestamp) -> String {
         Listing::json(self.schedules.iter().map(|schedule| {
             let mut listing = Listing::new(schedule);

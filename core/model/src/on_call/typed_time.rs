@@ -14,7 +14,6 @@ use crate::interval::Location;
 ///
 /// # Errors
 /// The text or the zone is invalid.
-#[doc(hidden)]
 pub fn parse_shift_time(text: &str, zone: &str) -> Result<Timestamp, String> {
     let Some(local) = parse_local(text) else {
         return parse_printed_time(text).map(|stamp| stamp.at).ok_or_else(|| {
@@ -30,7 +29,6 @@ pub fn parse_shift_time(text: &str, zone: &str) -> Result<Timestamp, String> {
 
 /// Parses a timestamp with an offset. It may have the form of a schedule's listing,
 /// `Mon 2027-01-04 09:00 +01:00`, with the right weekday.
-#[doc(hidden)]
 pub fn parse_printed_time(text: &str) -> Option<Stamp> {
     const WEEKDAYS: [&str; 7] = ["Thu ", "Fri ", "Sat ", "Sun ", "Mon ", "Tue ", "Wed "];
     let weekday = WEEKDAYS.iter().position(|name| text.starts_with(name));

@@ -45,7 +45,6 @@ impl Gossip {
     }
 
     /// Replaces the offsets of the peers' clocks.
-    #[doc(hidden)]
     pub fn set_clock_offsets(
         &mut self,
         offsets: impl IntoIterator<Item = (Arc<str>, ClockOffset)>,

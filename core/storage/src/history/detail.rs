@@ -107,7 +107,6 @@ pub struct Redirected {
 }
 
 /// Why alerts are muted, other than by a silence.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum MuteCause {
     /// The fingerprint and the subject of the inhibiting alert.

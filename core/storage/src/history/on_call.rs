@@ -422,7 +422,6 @@ impl RecordedHistory {
     }
 
     /// As [`acknowledgements`](Self::acknowledgements), for overrides.
-    #[doc(hidden)]
     pub fn overrides(&self) -> Vec<Arc<Override>> {
         let all = self.last_records();
         all.filter_map(|it| if let Content::Override(it) = it { Some(it) } else { None }).collect()

@@ -333,7 +333,6 @@ impl RecordedHistory {
     }
 
     /// Returns the receiver that had failed, if a notification went to its fallback receiver.
-    #[doc(hidden)]
     pub fn failed_receiver(&self, notification: &NotificationRecord) -> Option<String> {
         failed_receiver(&self.text(notification.group_key)).map(String::from)
     }
@@ -763,7 +762,6 @@ impl RecordedHistory {
     }
 
     /// Returns when the first file began.
-    #[doc(hidden)]
     pub fn begins_at(&self) -> Option<Timestamp> {
         self.spans.first().map(|file| file.began)
     }

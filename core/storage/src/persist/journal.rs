@@ -172,7 +172,6 @@ pub(super) fn file_name(generation: u64) -> String {
 }
 
 /// Returns the number of a journal file, if `name` is that of one.
-#[doc(hidden)]
 pub fn generation_of(name: &str) -> Option<u64> {
     let digits = name.strip_prefix("campana.journal.")?;
     let is_number = digits.len() >= 8 && digits.bytes().all(|byte| byte.is_ascii_digit());

@@ -51,7 +51,6 @@ pub fn recover(found: Vec<DataFile>, repair: bool) -> Result<Recovery, String> {
 ///
 /// # Errors
 /// As [`recover`], or a file cannot be read.
-#[doc(hidden)]
 pub fn recover_lazily(
     files: &[LazyFile],
     repair: bool,

@@ -16,7 +16,6 @@ use super::{HEADER, Saved, header, lazy_file::READ_BYTES};
 ///
 /// Returns `None` unless the file is an intact checkpoint in the current format. Pass any other
 /// file to [`decode`](super::decode), which reads older formats and explains corruption.
-#[doc(hidden)]
 pub fn decode_stream(size: usize, read: &mut dyn FnMut(&mut [u8]) -> bool) -> Option<Saved> {
     let length = size.checked_sub(HEADER)?;
     let mut found = [0; HEADER];

@@ -7,7 +7,6 @@ use crate::ui::error_page;
 
 impl Site {
     /// Returns a response as it is, unless it is an error for a browser that is loading a page.
-    #[doc(hidden)]
     pub fn with_error_page(&self, head: &Head<'_>, mut response: Response) -> Response {
         if response.status < 400 || !head.wants_page() || is_for_clients(head.raw_path()) {
             return response;

@@ -59,7 +59,6 @@ impl Query {
     }
 
     /// As [`with_history`](Self::with_history), with files that are read on demand.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_lazy_history(mut self, files: Vec<LazyFile>) -> Self {
         self.history = Some(files);

@@ -157,7 +157,6 @@ impl Query {
 
     /// If the query is for the raw history files, returns its response and the parts of the body,
     /// which [`begin`](Self::begin) would read into memory.
-    #[doc(hidden)]
     pub fn download(
         &self,
         site: &Site,
@@ -172,7 +171,6 @@ impl Query {
     }
 
     /// Returns the response for a query that other readers of history leave no room for.
-    #[doc(hidden)]
     pub fn history_busy(&self, site: &Site) -> Response {
         let text = "Too many requests are reading history, try again in a few seconds.\n";
         self.finish(site, Response::text(503, text).header("Retry-After", "5"))

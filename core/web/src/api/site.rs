@@ -56,7 +56,6 @@ impl Site {
     }
 
     /// Serves the manual below `/manual/`. Each file is a path, a media type and the content.
-    #[doc(hidden)]
     #[must_use]
     pub const fn with_manual(mut self, files: &'static [[&'static str; 3]]) -> Self {
         self.mount.manual = files;

@@ -11,7 +11,6 @@ use crate::{
 };
 
 /// The start of every message about a configured version below TLS 1.2.
-#[doc(hidden)]
 pub const OLD_VERSIONS: &str = "campana does not support TLS 1.0 and 1.1";
 
 keys! {

@@ -18,7 +18,6 @@ const CUT_MARK: &[u8] = b"\xffcut";
 
 /// A body as it arrives. Beyond 16 MiB, only its beginning and its end are kept. The middle of a
 /// long report is the output of the job, so the rest is still a form or a JSON object.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct ReportBody {
     bytes: Vec<u8>,

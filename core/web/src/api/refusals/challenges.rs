@@ -21,12 +21,10 @@ const CHALLENGES_MAX: usize = 1024;
 const CHALLENGE_BYTES_MAX: usize = 4096;
 
 /// The open challenges, oldest first. A restart forgets them.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Challenges(VecDeque<Challenge>);
 
 /// A request without credentials, and the response that asked for them.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Challenge {
     at: Instant,
