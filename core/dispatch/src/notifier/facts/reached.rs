@@ -11,17 +11,18 @@
 //! | Team | An `on_call` receiver, one of whose people has got the firing | A handoff |
 
 use alloc::{sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use campana_base::{
     hash::xxh64_seeded,
-    id::{AlertId, GroupId},
+    id::{AlertId, GroupId, RouteId},
     time::Timestamp,
 };
 use campana_config::{outline::IntegrationOutline, recipients::Path};
 use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
 use campana_model::{
-    alert::{self, firing},
+    alert::{self, Alert, firing},
     nflog::{Key, hashes::has},
     route::Route,
 };
@@ -39,6 +40,8 @@ pub(crate) struct Firing<'a> {
     pub(crate) labels: Labels,
     /// Whoever has got the alert while it fired at this time or later has got the firing.
     pub(crate) start: Timestamp,
+    /// Whether the sender has given a start. Otherwise `start` is just before the alert's end.
+    has_start: bool,
     /// The routes that the alert has now.
     pub(crate) routes: Vec<&'a Route>,
 }
@@ -46,25 +49,26 @@ pub(crate) struct Firing<'a> {
 impl<'a> Firing<'a> {
     /// Returns the last firing of a stored alert.
     pub(crate) fn of_alert(cx: &Context<'a>, entry: &alert::Entry) -> Self {
-        let tree = &cx.state.config.tree;
-        Self {
-            hash: entry.nflog_hash,
-            labels: entry.alert.labels.clone(),
-            start: firing::earliest_start(&entry.alert),
-            routes: entry.routes.iter().map(|id| tree.route(*id)).collect(),
-        }
+        Self::new(cx, entry.nflog_hash, &entry.alert, &entry.routes)
     }
 
     /// Returns the firing of an alert in a notification or an old page.
     pub(crate) fn of_copy(cx: &Context<'a>, copy: &NotificationAlert) -> Self {
-        let (tree, alert) = (&cx.state.config.tree, &copy.alert);
-        let mut ids = Vec::new();
-        tree.matches(&alert.labels, &mut ids);
+        let mut routes = Vec::new();
+        cx.state.config.tree.matches(&copy.alert.labels, &mut routes);
+        Self::new(cx, copy.hash, &copy.alert, &routes)
+    }
+
+    fn new(cx: &Context<'a>, hash: u64, alert: &Alert, routes: &[RouteId]) -> Self {
+        // An alert that is posted with only an end gets that as its start too.
+        let has_start = alert.starts_at.at != alert.ends_at.at;
+        let spread = if has_start { Duration::ZERO } else { firing::POST_SPREAD };
         Self {
-            hash: copy.hash,
+            hash,
             labels: alert.labels.clone(),
-            start: firing::earliest_start(alert),
-            routes: ids.into_iter().map(|id| tree.route(id)).collect(),
+            start: firing::earliest_start(alert).min(alert.starts_at.at - spread),
+            has_start,
+            routes: routes.iter().map(|id| cx.state.config.tree.route(*id)).collect(),
         }
     }
 
@@ -111,12 +115,13 @@ impl<'a> Firing<'a> {
         let groups = Vec::from_iter(with_page.map(|(_, key)| key.group_key.clone()));
         for (route, key) in &keys {
             self.search(cx, key, groups.contains(&key.group_key));
-            // An entry that is older than the start counts too: the alert has flapped between two
-            // flushes, or its sender gives no start. But it can be left over from an earlier firing
-            // if a time interval has held the resolution, or at a step that gets no resolutions.
-            let is_current = !route.has_time_intervals()
-                && (route.receiver == key.receiver || cx.state.config.sends_resolved(key));
-            if is_current
+            // An entry that has the alert as firing can be older than the start: the alert has
+            // flapped between two flushes, or the start is unknown. It counts, unless it may be
+            // left over from yesterday's firing. That happens if a time interval has held the
+            // resolution, and at a step that gets no resolutions.
+            let may_be_left_over = (route.has_time_intervals() && self.has_start)
+                || (route.receiver != key.receiver && !cx.state.config.sends_resolved(key));
+            if !may_be_left_over
                 && cx.log.delivered_at(key, self.hash).is_some()
                 && !self.has_page(cx, key)
                 && cx.lost_messages(key, self.hash).next().is_none()

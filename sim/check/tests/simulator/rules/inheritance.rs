@@ -284,6 +284,19 @@ fn a_person_who_has_got_the_alert_does_not_get_it_back_from_a_dead_successor() {
 }
 
 #[test]
+fn a_route_with_time_intervals_has_got_an_alert_without_a_start() {
+    let chat = "chat, mute_time_intervals: [hours]";
+    let mut test = Test::new(1, &routed(&["dead", chat]), &[]);
+    test.set("dead", Behaviour::responds(503));
+    test.post_without_start(0, HOUR);
+    test.until(100.0);
+    test.post_without_start(0, 100.0);
+    test.reload_at(OLD, &routed(&[chat]));
+    test.until(OLD + 100.0);
+    assert_eq!(test.alerts("chat"), PAGE);
+}
+
+#[test]
 fn a_corrected_url_gets_its_page_although_a_sibling_differs_only_in_its_token() {
     let with = |url: &str| {
         let hooks = format!("[{{url: 'http://chat/?token=a'}}, {{url: 'http://{url}/?token=b'}}]");
