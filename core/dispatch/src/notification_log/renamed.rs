@@ -13,7 +13,7 @@ use alloc::{
 use campana_base::time::Timestamp;
 use campana_config::{Config, outline::Outline};
 use campana_integrations::Incidents;
-use campana_model::nflog::{Key, notified::next};
+use campana_model::nflog::{Key, Notified, notified::next};
 
 use super::{Change, NotificationLog, pairing::Position};
 
@@ -52,6 +52,12 @@ impl NotificationLog {
         let moved = old.open().filter(|hash| !is_outdated && !self.may_be_firing(to, *hash));
         let moved = Vec::from_iter(moved.map(|hash| (hash, self.delivered_at(from, hash))));
         let incidents = Incidents::read(&old.data).filter(|_| !is_outdated);
+        if !moved.is_empty() && self.get(to).is_none() {
+            // With the current time, a start would take it for a sign that the process has run
+            // until now, and resolve the alerts that have expired during the downtime.
+            let empty = Notified::empty(old.timestamp, now + self.retention);
+            self.put(now, to, empty, Change::Local);
+        }
         self.mark_moved(now, to, &moved);
         if let Some((incidents, mut entry)) = incidents.zip(self.get(to).cloned()) {
             incidents.opened_by(&from.receiver).write(&mut entry.data);

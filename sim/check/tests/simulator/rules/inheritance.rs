@@ -297,6 +297,17 @@ fn a_route_with_time_intervals_has_got_an_alert_without_a_start() {
 }
 
 #[test]
+fn a_start_that_renames_a_receiver_resolves_no_restored_alert() {
+    let mut test = Test::new(1, &routed(&["chat"]), &[]);
+    test.post(0, "A/a", 0.0, 240.0);
+    test.until(10.0);
+    test.kill(0);
+    test.restart_at(500.0, &routed(&["chat2"]));
+    test.until(600.0);
+    assert_eq!(test.alerts("chat"), ["+A/a"]);
+}
+
+#[test]
 fn a_corrected_url_gets_its_page_although_a_sibling_differs_only_in_its_token() {
     let with = |url: &str| {
         let hooks = format!("[{{url: 'http://chat/?token=a'}}, {{url: 'http://{url}/?token=b'}}]");
