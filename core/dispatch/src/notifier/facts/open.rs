@@ -14,7 +14,7 @@ use super::{audience::Audience, verdict::Wait};
 /// | Source | Flags | Valid combinations |
 /// |---|---|---|
 /// | A flush or a receipt | `is_fresh`, `is_withdrawn`, `is_redial` | Only a group has redials |
-/// | The last draft | `is_belated`, `is_step` | A step is for a firing alert, so never both |
+/// | The last draft | `is_belated`, `is_step` | All, since a restart restores a step late |
 /// | Drafts and later flushes | `resolution_follows`, `flush_again` | Only a group flushes again |
 #[derive(Debug)]
 pub(crate) struct Open {
@@ -111,10 +111,6 @@ impl Open {
         debug_assert!(
             self.group.is_some() || self.flush_again.is_none(),
             "a digest has its own timer, and would flush a group that it does not belong to"
-        );
-        debug_assert!(
-            !(self.is_belated && self.is_step),
-            "a belated page goes last at a busy service, which must not happen to a step"
         );
     }
 
