@@ -6,6 +6,7 @@
 //!
 //! A temporary reply (4xx) about the sender, a recipient or the message is not a connection error:
 //! the server works. The session's result is then an [`HttpResponse`] with that code as its status.
+//! The same holds for a refused login, as 535, and for a message that is too large, as 552.
 //!
 //! Each email has its own connection, and commands are not pipelined. Some relays accept a second
 //! email on a connection and then lose or repeat one, which no reply reveals.
@@ -369,7 +370,8 @@ impl Session {
     }
 
     /// Returns the result, once the session has finished or failed. The status is 250 if the server
-    /// accepted the email for any recipient, and 4xx if it deferred the email.
+    /// accepted the email for any recipient, 4xx if it deferred the email, 535 if it refused the
+    /// login, and 552 if the email is too large.
     ///
     /// # Errors
     /// The reason why the email was not accepted, or why the outcome is unknown.
