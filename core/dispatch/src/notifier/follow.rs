@@ -132,9 +132,6 @@ impl Notifier {
                 self.schedule_background_work(self.old_summaries.next_at());
                 self.check_handoffs(now.instant, cx.state.config);
             }
-            (Id::Handoff(_), _) if !is_made_here => {
-                self.check_handoffs(now.instant, cx.state.config)
-            }
             (_, Content::Acknowledgement(new)) if changed.old.is_none() => {
                 let at = self.announcements.schedule(cx, new, is_made_here, self.peer_timeout);
                 self.schedule_background_work(at);

@@ -73,8 +73,8 @@ impl Handoffs {
         self.next_at
     }
 
-    /// Notes that the configuration, an override or a peer's record has changed. Returns when to
-    /// look for handoffs: now, if any schedule announces them.
+    /// Notes that the configuration or an override has changed. Returns when to look for handoffs:
+    /// now, if any schedule announces them.
     pub(crate) fn on_change(&mut self, now: Instant, config: &Config) -> Option<Instant> {
         let schedules = &config.extensions().schedules;
         let is_announced = |schedule: &OnCallSchedule| schedule.handoff_via.is_some();
