@@ -65,6 +65,8 @@ const STATUSES: [(Status, &str); 3] =
     [(Status::Unsent, "unsent"), (Status::Revoked, "revoked"), (Status::Sent, "sent")];
 
 /// The subject of a record. Alerts are given by their hashes.
+///
+/// The store indexes ranges of this order, so a new variant goes last.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Id {
     /// An acknowledgement, by its ID.
