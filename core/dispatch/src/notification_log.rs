@@ -203,6 +203,23 @@ pub(super) struct Accepted<'a> {
 }
 
 impl NotificationLog {
+    /// Returns the configuration that the keys refer to, once the engine has started.
+    pub const fn known_config(&self) -> Option<&Arc<KnownConfig>> {
+        self.known_config.as_ref()
+    }
+
+    /// Sets the configuration that the keys refer to, and whether the journal needs it.
+    pub fn set_known_config(&mut self, known: KnownConfig, needs_journaling: bool) {
+        self.unstored_config = needs_journaling.then(|| Arc::new(known.encode()));
+        self.known_config = Some(Arc::new(known));
+    }
+
+    /// Takes the configuration's record, if the journal needs it with the next change of the log.
+    #[inline]
+    pub fn take_unstored_config(&mut self) -> Option<Arc<(Key, Entry)>> {
+        self.unstored_config.take()
+    }
+
     /// Creates a log with these entries and no pending notifications.
     pub fn new(entries: nflog::Log, retention: Duration) -> Self {
         let has_had_deferred = entries.all().any(|(_, entry)| has_deferred(entry));

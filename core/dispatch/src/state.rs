@@ -315,6 +315,8 @@ impl StateRef<'_> {
             if self.alerts.get(id).is_some_and(|entry| entry.mark != mark && !stays(entry)) {
                 let entry = self.alerts.get_mut(id).expect("just seen");
                 entry.mark = mark;
+                // Nothing is due for a restored alert that is muted, so `hold` may keep it back
+                // once it is stale. A mute from before the stop holds for longer, and is kept.
                 if entry.restored.is_unconfirmed
                     && mark == Mark::Suppressed
                     && !entry.restored.at_stop.was_muted()
@@ -323,7 +325,8 @@ impl StateRef<'_> {
                 }
             }
         }
-        // A time interval leaves no mark, but mutes an alert if all its routes are muted.
+        // A time interval leaves no mark, but mutes an alert if all its routes are muted. Only an
+        // undelivered alert needs that noted, since `hold` already covers a delivered one.
         for &id in &flush.outside_hours {
             let Entry { restored, routes, .. } = self.alert(id);
             if restored.is_unconfirmed
@@ -356,7 +359,8 @@ impl StateRef<'_> {
         self.alerts.get(id).expect("members are stored")
     }
 
-    /// Finds the stored alert of which a notification has a copy. A digest adds a label to that.
+    /// Finds the stored alert of which a notification has a copy. It compares hashes and not
+    /// labels, because a digest adds a label to its copies.
     pub(super) fn find(&self, copy: &NotificationAlert) -> Option<AlertId> {
         self.alerts.find_hashed(copy.fingerprint, copy.hash)
     }

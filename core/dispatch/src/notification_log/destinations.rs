@@ -7,17 +7,17 @@
 //! A destination that this member has never had counts as its own: members may well reach the same
 //! people through relays of their own.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::vec::Vec;
 
 use campana_base::time::Timestamp;
 use campana_model::nflog::{
-    Entry, Key, Notified,
+    Key, Notified,
     hashes::{has, sorted},
     notified::Reach,
 };
 use campana_storage::history::detail::Redirected;
 
-use super::{Cause, KnownConfig, NotificationLog, RELOAD_SPREAD_MAX, REVISION_LIFE_MIN};
+use super::{Cause, NotificationLog, RELOAD_SPREAD_MAX, REVISION_LIFE_MIN};
 use crate::delivery::Plan;
 
 /// Maximum places that an entry takes over from its predecessor. Beyond that it takes none, and a
@@ -25,23 +25,6 @@ use crate::delivery::Plan;
 const INHERITED_PLACES_MAX: usize = 256;
 
 impl NotificationLog {
-    /// Returns the configuration that the keys refer to, once the engine has started.
-    pub const fn known_config(&self) -> Option<&Arc<KnownConfig>> {
-        self.known_config.as_ref()
-    }
-
-    /// Sets the configuration that the keys refer to, and whether the journal needs it.
-    pub fn set_known_config(&mut self, known: KnownConfig, needs_journaling: bool) {
-        self.unstored_config = needs_journaling.then(|| Arc::new(known.encode()));
-        self.known_config = Some(Arc::new(known));
-    }
-
-    /// Takes the configuration's record, if the journal needs it with the next change of the log.
-    #[inline]
-    pub fn take_unstored_config(&mut self) -> Option<Arc<(Key, Entry)>> {
-        self.unstored_config.take()
-    }
-
     /// Makes the alerts of a plan due for the recipients that its integration has gained since the
     /// entry was written, if it has kept others.
     #[cold]
@@ -65,7 +48,8 @@ impl NotificationLog {
         }
     }
 
-    /// Takes the entries of some integrations for those of a destination that history has masked.
+    /// In a replay, marks the open entries of these integrations as sent to a former destination.
+    /// History masks destinations, so the replay cannot compare them itself.
     pub fn replay_redirection(&mut self, now: Timestamp, all: &[Redirected]) {
         let is_redirected = |key: &Key| {
             all.iter().any(|Redirected { receiver, kind, index }| {

@@ -72,7 +72,7 @@ impl Notifier {
     /// Takes the evidence in a log entry that a peer has written.
     pub(crate) fn on_peer_delivery(&mut self, cx: &Context<'_>, key: &Key) {
         let now = cx.state.now;
-        // A page that became old before the entry is in one of these by now.
+        // The evidence only concerns old pages, and pending pages that may become old.
         if self.old_summaries.is_empty() && cx.log.all_pending().next().is_none() {
             return;
         }
@@ -311,12 +311,13 @@ impl Notifier {
         for page in pages.iter().filter(|page| is_singled_out(page)) {
             cx.log.set_refusal(page, Some(error.clone()));
         }
-        let mut new = pages.iter().filter(|page| page.refusal.is_none()).peekable();
+        // `pages` are copies from before the attempt, so they lack the refusals just set.
+        let mut not_refused_before = pages.iter().filter(|page| page.refusal.is_none()).peekable();
         if pages.is_empty() {
             HealthEffect::Counts
-        } else if new.peek().is_none() {
+        } else if not_refused_before.peek().is_none() {
             HealthEffect::None
-        } else if new.all(|page| is_singled_out(page)) {
+        } else if not_refused_before.all(|page| is_singled_out(page)) {
             HealthEffect::Excuses
         } else {
             HealthEffect::Counts
@@ -344,15 +345,19 @@ impl Notifier {
                     Stage::Sent { summary: summary.clone(), at: plan.as_of, is_resolved: false }
                 }
             };
+            let advanced = OldPage { stage, refusal: None, ..(**page).clone() };
+            if unreached.is_empty() {
+                cx.log.add_old_page(advanced);
+                if !page.is_sent() {
+                    reached::note(cx, &page.key, page.copy.hash, plan.as_of);
+                }
+                continue;
+            }
             // The page stays as it is for the recipients that the attempt has not reached.
-            if !unreached.is_empty() {
-                cx.log.add_old_page(OldPage { recipients: unreached.clone(), ..(**page).clone() });
-            }
-            if unreached.is_empty() || !page.is_sent() {
-                cx.log.add_old_page(OldPage { stage, refusal: None, ..(**page).clone() });
-            }
-            if unreached.is_empty() && !page.is_sent() {
-                reached::note(cx, &page.key, page.copy.hash, plan.as_of);
+            cx.log.add_old_page(OldPage { recipients: unreached.clone(), ..(**page).clone() });
+            // Those who have got a summary need its resolution. After that, they need nothing.
+            if !page.is_sent() {
+                cx.log.add_old_page(advanced);
             }
         }
         let queue = self.old_summaries.queue(&IntegrationSlot::of(&plan.log_key));

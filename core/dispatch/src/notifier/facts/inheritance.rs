@@ -2,9 +2,9 @@
 //! for pending and old pages.
 //!
 //! The *heirs* are those whom the alert would reach now in place of the page's holder. While the
-//! alert fires, all of them inherit. Once it has resolved, an heir that has got the firing, or has
-//! a page of its own for it, is left out: it would be woken a second time for something that is
-//! over.
+//! alert fires, all of them inherit, except the integrations of the same receiver that already know
+//! it. Once it has resolved, any heir that has got the firing, or has a page of its own for it, is
+//! left out: it would be woken a second time for something that is over.
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
@@ -146,6 +146,7 @@ impl<'c> HeldPage<'_, 'c> {
         let exists = cx.state.config.integration(self.key).is_some();
         if !self.is_over && !exists {
             // The other integrations of the receiver have their own pages, unless they came later.
+            // If none is left, the page counts as abandoned: its recipient was removed without it.
             let hash = self.firing.hash;
             let has_own = |key: &Key| {
                 self.firing.has_page(cx, key) || cx.log.get(key).is_some_and(|own| own.fires(hash))
@@ -193,14 +194,15 @@ impl<'c> HeldPage<'_, 'c> {
     ) -> Vec<Heir<'c>> {
         self.firing.watch(cx);
         for heir in &heirs {
-            self.firing.search(cx, &heir.key, heir.key.group_key == self.key.group_key);
+            self.firing.note_delivery(cx, &heir.key, heir.key.group_key == self.key.group_key);
         }
         let mut holders = self.other_holders(cx, planned);
         let other_count = holders.len();
+        // Of two heirs with one destination the first wins, so those that cannot be muted lead.
         heirs.sort_by_key(Heir::can_be_muted);
         for heir in heirs {
-            // An integration on two routes gets an alert twice. So a page that only follows its
-            // group ends for nothing that another group has.
+            // An integration on two routes gets an alert twice. So a page that only changes its
+            // group ends if its new group has got the firing; other groups do not count.
             let is_regrouped = is_same_integration(&heir.key, self.key);
             let has_got = if is_regrouped {
                 self.firing.has_reached_group(cx, &heir.key)

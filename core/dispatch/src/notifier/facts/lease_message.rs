@@ -21,8 +21,9 @@ pub struct LeaseMessage {
     /// How long the lease is valid after it was received; a duration, since clocks may differ. Zero
     /// withdraws an earlier lease.
     pub(crate) life: Duration,
-    /// The time of the log entry that the member is about to replace. A newer entry supersedes the
-    /// lease.
+    /// The time of the member's log entry when it sent this message: in a claim the entry that it
+    /// is about to replace, and in a withdrawal after a success the new one. A newer entry
+    /// supersedes the lease.
     pub(crate) replaces: Option<Timestamp>,
 }
 

@@ -114,7 +114,7 @@ impl<'a> Firing<'a> {
         let with_page = keys.iter().filter(|(_, key)| self.has_page(cx, key));
         let groups = Vec::from_iter(with_page.map(|(_, key)| key.group_key.clone()));
         for (route, key) in &keys {
-            self.search(cx, key, groups.contains(&key.group_key));
+            self.note_delivery(cx, key, groups.contains(&key.group_key));
             // An entry that has the alert as firing can be older than the start: the alert has
             // flapped between two flushes, or the start is unknown. It counts, unless it may be
             // left over from yesterday's firing. That happens if a time interval has held the
@@ -130,7 +130,7 @@ impl<'a> Firing<'a> {
             }
         }
         for key in Vec::from_iter(cx.log.digest_keys().into_iter().cloned()) {
-            self.search(cx, &key, false);
+            self.note_delivery(cx, &key, false);
         }
     }
 
@@ -139,7 +139,7 @@ impl<'a> Firing<'a> {
     /// A resolution alone proves nothing, because an alert that is too short for a group is only
     /// reported as resolved. But if the key `shares_group` with a page, the flush that has made
     /// that page has made one for this key too.
-    pub(crate) fn search(&self, cx: &mut Context<'_>, key: &Key, shares_group: bool) {
+    pub(crate) fn note_delivery(&self, cx: &mut Context<'_>, key: &Key, shares_group: bool) {
         let resolved_at = || {
             let entry = cx.log.own_entry(key).filter(|entry| has(&entry.resolved, self.hash))?;
             let is_proof = shares_group && cx.lost_messages(key, self.hash).next().is_none();
@@ -256,7 +256,8 @@ fn delivered_at(cx: &Context<'_>, key: &Key, hash: u64) -> Option<Timestamp> {
     let is_lacked =
         cx.log.old_pages().unsent(key, hash).is_some_and(|old| !old.recipients.is_empty());
     let firing_at = cx.log.delivered_at(key, hash);
-    // The log has a message that did not arrive as a delivery, and its resolution too.
+    // The log records a lost message as delivered, and its resolution too, so only a later send
+    // counts. Members stamp one send up to `POST_SPREAD` apart.
     if let Some(lost_at) = cx.lost_messages(key, hash).map(|(_, message)| message.as_of).max() {
         let is_later = entry.fires(hash) && entry.sent_at(hash) > lost_at + firing::POST_SPREAD;
         return firing_at.filter(|_| is_later && !is_lacked);
