@@ -34,8 +34,7 @@ pub enum Effect {
     Attempted(Attempted),
     /// Cancel a request.
     Cancel(SendId),
-    /// Consult the notification log, and respond with
-    /// [`Deliveries::decided`](super::Deliveries::decided).
+    /// Consult the notification log, and respond with `Deliveries::decided`.
     Decide(DeliveryId),
     /// The delivery has ended and was removed.
     Finished(Box<Finished>),
