@@ -97,7 +97,7 @@ fn compare(integration: &Integration, message: &Message) -> Option<Match> {
     let has_position = integration.index == message.key.index;
     let has_all_numbers = has_number
         && message.copies.iter().all(|copy| may_have_sent(integration, &copy.to, &copy.id));
-    // Its numbers or its account may have been edited, but with both it is somebody else's phone.
+    // Its numbers or its account may have been edited, but if both differ it is another phone.
     let is_possible = has_number || has_origin;
     let criteria = [has_all_numbers, has_number, has_origin, has_position];
     let count = criteria.into_iter().map(u8::from).sum();

@@ -344,7 +344,7 @@ impl Notifier {
             entry,
             peers: PeerLog::of(cx, entry, plan, self.log_known_until, has_lapsed_lease),
             contested: if is_contested { pending } else { &[] },
-            elsewhere: &elsewhere,
+            for_other_destination: &elsewhere,
             resolving,
             page_life: if pending.is_empty() { Duration::ZERO } else { self.page_life(cx, plan) },
             duties: &duties,

@@ -116,7 +116,9 @@ impl Notifier {
         plan: &Plan,
         reason: nflog::Reason,
     ) -> Gate {
-        if self.throttles.is_empty() || self.limits.is_excess(cx, &self.open[id], plan, reason) {
+        if self.throttles.is_empty()
+            || self.limits.will_be_summarized(cx, &self.open[id], plan, reason)
+        {
             return Ok(());
         }
         let open = &self.open[id];

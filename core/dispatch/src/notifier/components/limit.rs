@@ -73,9 +73,10 @@ impl Limits {
         }
     }
 
-    /// Returns whether a notification is certain to be above its limit. It makes no request, and
-    /// would only miss its summary in the queue of a throttle.
-    pub(crate) fn is_excess(
+    /// Returns whether [`Self::treatment`] is certain to summarize a notification. It then makes no
+    /// request of its own, so it skips the throttle, where it would wait while its summary leaves.
+    /// With deferred recipients it may be a follow-up, which can be free.
+    pub(crate) fn will_be_summarized(
         &self,
         cx: &Context<'_>,
         open: &Open,

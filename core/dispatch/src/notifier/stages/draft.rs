@@ -44,10 +44,12 @@ pub(crate) struct Rules<'a> {
     pub(crate) pending: &'a [u64],
     pub(crate) entry: Option<&'a Notified>,
     pub(crate) peers: Option<PeerLog<'a>>,
-    /// The pending alerts about which the entry proves nothing.
+    /// All pending alerts if the entry may be that of another integration, after a reload has
+    /// reordered them. The entry then proves nothing about those. Otherwise it is empty.
     pub(crate) contested: &'a [u64],
-    /// The alerts that the entry has for another destination, or that are pending beside those.
-    pub(crate) elsewhere: &'a [u64],
+    /// If the entry was written for another destination: its firing alerts and the pending ones,
+    /// except those that this destination has got under another index. Otherwise it is empty.
+    pub(crate) for_other_destination: &'a [u64],
     /// The alerts that an earlier delivery, which is still open, sends as resolved.
     pub(crate) resolving: &'a [u64],
     /// How long after its end the page of an alert becomes old.
@@ -139,13 +141,13 @@ impl Rules<'_> {
         if !tally.pending.is_empty() && plan.integration.kind.pages_once_per_key() {
             draft.steps = self.duties.new_steps().collect();
         }
-        draft.has_new_destination = !self.elsewhere.is_empty()
+        draft.has_new_destination = !self.for_other_destination.is_empty()
             && tally.pending.iter().any(|hash| has(&plan.hashes.firing, *hash))
             && self
                 .entry
                 .into_iter()
                 .flat_map(|entry| &*entry.firing)
-                .all(|hash| has(self.elsewhere, *hash));
+                .all(|hash| has(self.for_other_destination, *hash));
         let is_all_pending = *tally.pending == *plan.hashes.firing;
         draft.pending =
             if is_all_pending { plan.hashes.firing.clone() } else { list(tally.pending) };
@@ -259,7 +261,8 @@ impl Rules<'_> {
 
     /// Returns the log entry as evidence about an alert, if peers may have written it.
     fn peers(&self, copy: &NotificationAlert) -> Option<&PeerLog<'_>> {
-        let is_about_others = || has(self.contested, copy.hash) || has(self.elsewhere, copy.hash);
+        let is_about_others =
+            || has(self.contested, copy.hash) || has(self.for_other_destination, copy.hash);
         self.peers.as_ref().filter(|_| !is_about_others())
     }
 
@@ -377,7 +380,7 @@ impl Rules<'_> {
         let start = firing::earliest_start(&copy.alert);
         self.entry.is_some_and(|entry| entry.inherited_at(copy.hash) >= Some(start))
             && !has(self.contested, copy.hash)
-            && !has(self.elsewhere, copy.hash)
+            && !has(self.for_other_destination, copy.hash)
     }
 
     /// Returns whether the integration has got an alert's current firing, and all of its steps.
@@ -394,7 +397,7 @@ impl Rules<'_> {
         }
         let has_refired = || self.peers.as_ref().is_some_and(|peers| peers.is_earlier_firing(copy));
         let is_earlier = has(self.resolving, hash)
-            || has(self.elsewhere, hash)
+            || has(self.for_other_destination, hash)
             || duty == Duty::Step
             || (duty.pages() && has_refired());
         if is_earlier { Record::Earlier } else { Record::Delivered }

@@ -49,8 +49,6 @@ pub(crate) fn on_failed_delivery(
 
 /// Returns whether a delivery to some of an integration's recipients has left something for the
 /// others, or for a resolved alert, so that its group must flush at once.
-///
-/// Any other flush would only wait for this member's turn, and then repeat a failed message.
 pub(crate) fn leaves_work(
     cx: &Context<'_>,
     open: &Open,
@@ -59,16 +57,19 @@ pub(crate) fn leaves_work(
 ) -> bool {
     let Some(audience) = open.audience.as_deref() else { return false };
     let has_resolved = !plan.hashes.resolved.is_empty();
-    let has_waited = match audience {
+    let has_postponed_work = match audience {
         Audience::AllBut(_) => {
             // A firing that began after the flush needs another one to start its escalation.
             let mut alerts = plan.notification.alerts.iter();
             has_resolved || alerts.any(|copy| started_after(&copy.alert, plan.notification.tick))
         }
         Audience::FollowUp { revived, .. } => {
-            let may_repeat = !plan.hashes.firing.is_empty() && !is_first_member();
-            !revived.is_empty() || (has_resolved && !may_repeat)
+            // A later member would first wait for its turn, and then resend the firing alerts of a
+            // failed message. So it leaves the resolution to the next tick.
+            let would_resend = !plan.hashes.firing.is_empty() && !is_first_member();
+            !revived.is_empty() || (has_resolved && !would_resend)
         }
     };
-    has_waited || open.failures > 0 || dedup::is_anyone_behind(cx, plan)
+    // Each failure moves on to another set of recipients, so an earlier set may still be due.
+    has_postponed_work || open.failures > 0 || dedup::is_anyone_behind(cx, plan)
 }
