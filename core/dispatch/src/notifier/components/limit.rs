@@ -90,6 +90,7 @@ impl Limits {
         would_count
             && cx.log.deferred(&plan.log_key).is_empty()
             && self.is_full(cx.state.now.instant, plan, limit)
+            && !follows_failed_receipt(cx, plan)
     }
 
     /// Returns whether a due repeat is postponed. Above the limit, a group repeats once per window.

@@ -97,6 +97,20 @@ fn a_retry_after_a_failed_receipt_is_free_and_no_delivery() {
 }
 
 #[test]
+fn a_retry_after_a_failed_receipt_obeys_the_service_while_the_window_is_full() {
+    let sms = "twilio_configs: [{api_url: 'http://carrier/', account_sid: a, auth_token: t, \
+               from: f, to: '+15555550101', message: 'A undelivered'}]";
+    let limit = "  limit: {notifications: 1, per: 15m}";
+    let mut test = Test::new(1, &config("group_interval: 30s", limit).replace(PAGER, sms), &[]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.until(2.0);
+    let rate_limit = responds(429, Some(20), 0.5);
+    test.fleet.world.receivers_mut().set_behaviour_for_body("carrier", "Body=", rate_limit);
+    test.until(60.0);
+    assert_eq!(test.fleet.world.receivers().received("carrier").len(), 2);
+}
+
+#[test]
 fn repeats_are_summarized_once_per_window() {
     let mut test = storm(1, &config("group_interval: 30s, repeat_interval: 1m", ""));
     test.until(900.0);
