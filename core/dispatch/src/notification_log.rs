@@ -676,7 +676,7 @@ impl NotificationLog {
         plan.repeat_interval.saturating_mul(2).min(self.retention)
     }
 
-    /// Marks alerts as unconfirmed.
+    /// Marks alerts as unconfirmed: they no longer count as delivered, but still get a resolution.
     pub fn mark_unconfirmed(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
         self.mark(now, key, hashes, Uncertainty::Delivery);
     }

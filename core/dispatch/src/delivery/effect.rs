@@ -91,7 +91,7 @@ pub(crate) struct Failure {
     pub(crate) scope: FailureScope,
     /// The wait that the service asked for, within its limit.
     pub(crate) retry_after: Option<Duration>,
-    /// If some mail recipients got the notification: its reason and the data for the log entry.
+    /// If only some recipients got the notification: its reason and the data for the log entry.
     pub(crate) partial: Option<(nflog::Reason, BTreeMap<String, nflog::Value>)>,
 }
 
@@ -205,7 +205,8 @@ pub(crate) enum Objection {
 pub enum HealthEffect {
     /// The integration fails.
     Counts,
-    /// Its old pages have turned out to be the cause, also of their earlier failures.
+    /// The service has refused particular old pages. Neither this failure nor their earlier ones
+    /// count against the integration.
     Excuses,
     /// Nothing, because its old pages are known to be refused.
     None,

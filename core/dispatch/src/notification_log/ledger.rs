@@ -122,12 +122,14 @@ impl NotificationLog {
                 self.set_pending(since, key, union(self.pending_alerts(key), alerts), None);
             }
             Cause::Undelivered(alerts, since) => {
-                let has_any = |entry: &Notified| {
+                // A receipt has failed, so the entry must stop counting the alerts as delivered.
+                // Without an entry they are marked too, since the receiver may have seen them.
+                let counts_any_as_delivered = |entry: &Notified| {
                     alerts
                         .iter()
                         .any(|&hash| entry.fires(hash) || entry.inherited_at(hash).is_some())
                 };
-                if self.get(key).is_none_or(has_any) {
+                if self.get(key).is_none_or(counts_any_as_delivered) {
                     self.mark_unconfirmed(now, key, alerts);
                 }
                 self.apply(now, key, Cause::Due(alerts, since));

@@ -225,6 +225,9 @@ fn end_acknowledgements(cx: &mut Context<'_>, hashes: &[u64]) -> Vec<Acknowledge
 
 /// Adds the responders of a new manual escalation, or starts the counts of those of its alerts that
 /// wait for their first flush.
+///
+/// A replay calls this too, because history lacks these effects. A record that it meets more than
+/// `POST_SPREAD` after its creation is not new, and starts nothing.
 pub fn start(cx: &mut Context<'_>, escalation: &ManualEscalation) {
     let now = cx.state.now.wall;
     if now > escalation.at + POST_SPREAD {

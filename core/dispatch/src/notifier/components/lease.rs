@@ -10,7 +10,7 @@
 //!   that succeed. A holder that has not succeeded by then lets the others try: the fault may be on
 //!   its own way to the receiver.
 //! * Fewer failed leases go first, then the lower name.
-//! * A holder that has to wait for anything but its receiver withdraws its lease.
+//! * A holder that has to wait for anything but a rate limit or a breaker withdraws its lease.
 //!
 //! A lease only delays: by one peer timeout before the first attempt and one per member after that,
 //! counted from the holder's last success in the same queue. The pause after the own claim comes
@@ -93,8 +93,8 @@ struct OwnLease {
 pub(crate) struct Claim<'a> {
     pub(crate) id: DeliveryId,
     pub(crate) key: &'a Key,
-    /// Whether it has acquired its lease before it was queued. It then gets a whole term for its
-    /// attempt.
+    /// Whether the delivery holds a sending slot. It acquired its lease before it queued for the
+    /// slot, so it does not yield again, and gets a whole term for its attempt.
     pub(crate) has_slot: bool,
     /// Whether it has waited for the members before this one.
     pub(crate) was_behind: bool,

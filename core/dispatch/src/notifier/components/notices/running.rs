@@ -134,6 +134,9 @@ impl Notices {
 }
 
 /// Returns whether a member has sent the message of a handoff `at` a time.
+///
+/// Unscheduled handoffs to one person share a record, so one from before this handoff does not
+/// count. Members may see the handoff up to `POST_SPREAD` apart.
 pub(super) fn is_handoff_sent(cx: &Context<'_>, record: &Id, at: Timestamp) -> bool {
     cx.records.get(record).is_some_and(|record| record.timestamp + POST_SPREAD >= at)
 }
