@@ -32,12 +32,12 @@ use core::time::Duration;
 pub use self::{
     components::receiver_tests::RECEIVER_TESTS_MAX,
     facts::{
+        entry_merge::EntryMerge,
         lease_message::{LEASES, LeaseMessage},
         reached::{note_deliveries, watch_resolved},
         report::{AcceptedReply, Report, Undelivered},
         verdict::Wait,
     },
-    peer_entry::EntryMerge,
     stages::withdraw::resolved_muted as withdraw_resolved_muted,
 };
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod audience;
 pub(crate) mod due;
+pub(crate) mod entry_merge;
 pub(crate) mod inheritance;
 pub(crate) mod lease_message;
 pub(crate) mod limit_marks;

@@ -1,28 +1,9 @@
 //! What a peer's log entry does to this member's log, deliveries and on-call records.
 
-use campana_base::time::Timestamp;
-use campana_config::Config;
 use campana_model::nflog::{Key, Notified};
 
-use super::{Notifier, facts::retention::flush_time_max};
-use crate::{
-    context::Context,
-    notification_log::{Merged, NotificationLog},
-    on_call::evidence,
-};
-
-/// A merge whose entry is still as the peer has written it, so that it can be recorded and relayed.
-#[must_use = "`correct` completes the merge"]
-pub struct EntryMerge {
-    /// Whether the peer's entry was stored.
-    pub has_won: bool,
-    /// The timestamp of this member's former entry.
-    pub replaced_at: Option<Timestamp>,
-    /// The former entry, if the peer may have forgotten some of its alerts.
-    forgotten: Option<Notified>,
-    /// The entry that has lost, if the winner was written without knowing it.
-    overlooked: Option<Notified>,
-}
+use super::{Notifier, facts::entry_merge::EntryMerge};
+use crate::{context::Context, notification_log::Merged, on_call::evidence};
 
 impl Notifier {
     /// Merges a peer's entry. Returns `None` if it is known, as most of a full exchange are.
@@ -62,17 +43,5 @@ impl Notifier {
         }
         let forgotten = old.filter(|_| has_won && may_omit);
         Some(EntryMerge { has_won, replaced_at, forgotten, overlooked })
-    }
-}
-
-impl EntryMerge {
-    /// Adds to the stored entry what its writer did not know.
-    pub fn correct(self, now: Timestamp, log: &mut NotificationLog, config: &Config, key: &Key) {
-        if let Some(forgotten) = self.forgotten {
-            log.keep_omitted(now, key, &forgotten);
-        }
-        if let Some(overlooked) = self.overlooked {
-            log.reconcile(now, key, &overlooked, flush_time_max(config));
-        }
     }
 }
