@@ -655,6 +655,8 @@ impl Engine {
             }
             Request::ReportJob(report) => self.report_job(now, &report)?,
             Request::CreateOverride(draft) => self.create_override(now, &draft)?,
+            Request::CreatePage(draft) => self.create_page(now, &draft)?,
+            Request::ResolvePage(id) => self.resolve_page(now, &id, actor),
             Request::EndOverride(id) => self.end_override(now, &id)?,
             Request::Escalate(draft) => self.escalate(now, &draft)?,
             Request::ExpireAcknowledgement(id) => self.expire_acknowledgement(now, &id),
@@ -721,6 +723,7 @@ impl Engine {
                 TimerStage::Rounds => {
                     self.maintain(now);
                     self.check_heartbeats(now);
+                    self.check_pages(now);
                     self.follow_resolved(now);
                 }
                 TimerStage::Flushes | TimerStage::Escalations if are_deliveries_due => {
@@ -1213,7 +1216,6 @@ impl Engine {
     ) -> Option<Task> {
         let before = self.records.len();
         let after = self.records.sweep(now.wall, after, self.scheduler.batch_size().items());
-        self.nflog.set_responders(self.records.responders());
         let removed = removed + before - self.records.len();
         if after.is_some() {
             return Some(Task::SweepRecords { after, removed });

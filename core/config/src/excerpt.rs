@@ -8,19 +8,14 @@ use crate::{Config, index_receivers};
 
 impl Config {
     /// Returns a configuration for a fork with only the groups of some routes. It has only the
-    /// receivers that those, or the `responders` of their alerts, can notify.
-    /// It has no inhibit rules, since a fork takes them over with
+    /// receivers that those can notify. It has no inhibit rules, since a fork takes them over with
     /// its index; no heartbeats, which a fork does not monitor; and no limits, which depend on the
     /// other groups.
     #[doc(hidden)]
-    pub fn excerpt<'a>(
-        &'a self,
-        routes: impl Iterator<Item = &'a Route>,
-        responders: &'a [Arc<str>],
-    ) -> Self {
+    pub fn excerpt<'a>(&'a self, routes: impl Iterator<Item = &'a Route>) -> Self {
         let (steps, schedules) = (&self.extensions.steps, &self.extensions.schedules);
         let (mut found, mut pending) =
-            (BTreeMap::new(), Vec::from_iter(routes.map(|it| &it.receiver).chain(responders)));
+            (BTreeMap::new(), Vec::from_iter(routes.map(|it| &it.receiver)));
         while let Some(name) = pending.pop() {
             if let Some(receiver) = self.receiver(name)
                 && found.insert(name, receiver).is_none()

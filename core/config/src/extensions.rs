@@ -347,8 +347,8 @@ impl File {
         for names in self.receiver_names.iter().filter(|names| !routed.contains(&*names.source.0)) {
             let (name, location) = &names.source;
             let text = alloc::format!(
-                "no route notifies receiver {name:?}, so this escalation never starts; name the \
-                 receiver of a route"
+                "no route notifies receiver {name:?}, so this escalation starts only for pages by \
+                 hand; name the receiver of a route, or set optional: true"
             );
             let warning = Warning(location.problem("", text));
             // The route of an optional entry may come from a generator.

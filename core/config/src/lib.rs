@@ -197,27 +197,7 @@ impl Config {
     #[doc(hidden)]
     pub fn step_schedule<'a>(&'a self, records: &'a OnCallStore, now: Timestamp) -> Schedule<'a> {
         let Extensions { steps: escalations, schedules, .. } = &self.extensions;
-        Schedule {
-            escalations,
-            schedules,
-            intervals: &self.intervals,
-            records,
-            now,
-            responders: &[],
-        }
-    }
-
-    /// Returns the route whose group notifies the responders of an alert at a time, so that they
-    /// are paged once. One without time intervals is preferred, because its group stays the same.
-    #[doc(hidden)]
-    pub fn responder_route(&self, labels: &Labels, at: Timestamp) -> &route::Route {
-        let mut ids = Vec::new();
-        self.tree.matches(labels, &mut ids);
-        let routes = ids.into_iter().map(|id| self.tree.route(id));
-        let rank = |route: &&route::Route| {
-            (!self.muted_by(route, at).is_empty(), route.has_time_intervals())
-        };
-        routes.min_by_key(rank).unwrap_or(self.tree.root())
+        Schedule { escalations, schedules, intervals: &self.intervals, records, now }
     }
 
     /// Returns the function that says who is on call, given these overrides.

@@ -7,9 +7,13 @@ use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::iter;
 
 use campana_base::time::Timestamp;
-use campana_model::{on_call::Roster, route::Route};
+use campana_model::{
+    on_call::{OnCallStore, PageError, Roster},
+    route::Route,
+};
+use campana_yaml::decode::distance;
 
-use crate::Config;
+use crate::{Config, Receiver};
 
 /// The time that a question about recipients is about.
 #[derive(Clone, Copy, Debug)]
@@ -27,8 +31,6 @@ pub enum Path {
     Own,
     /// An escalation step names it.
     Step,
-    /// Somebody has paged it by hand.
-    Responder,
     /// The `on_call` key of another recipient selects it.
     OnCall,
     /// It gets the alert only if another recipient fails, itself or through its `on_call` key.
@@ -42,7 +44,7 @@ pub struct Recipient<'a> {
     pub name: &'a Arc<str>,
     /// How the alert gets there.
     pub path: Path,
-    /// The route's receiver, the step or the responder at which that path begins.
+    /// The route's receiver or the step at which that path begins.
     pub origin: &'a Arc<str>,
 }
 
@@ -51,7 +53,6 @@ pub struct Recipient<'a> {
 pub struct Recipients<'a, Routes> {
     config: &'a Config,
     routes: Routes,
-    responders: &'a [Arc<str>],
 }
 
 impl Config {
@@ -62,7 +63,33 @@ impl Config {
         &'a self,
         routes: Routes,
     ) -> Recipients<'a, Routes::IntoIter> {
-        Recipients { config: self, routes: routes.into_iter(), responders: &[] }
+        Recipients { config: self, routes: routes.into_iter() }
+    }
+
+    /// Checks that a receiver can be paged by hand.
+    #[doc(hidden)]
+    pub fn check_pageable(&self, name: &Arc<str>) -> Result<(), PageError> {
+        if self.receiver(name).is_none() {
+            let names = self.receivers.iter().map(|receiver| &receiver.name);
+            let pageable = names.filter(|other| !self.discards(other));
+            let nearest = pageable.min_by_key(|other| distance(name, other)).cloned();
+            return Err(PageError::UnknownReceiver { name: name.clone(), nearest });
+        }
+        (!self.discards(name)).ok_or(PageError::EmptyReceiver(name.clone()))
+    }
+
+    /// Returns the receivers that a route or a stored page by hand can notify, in the order of the
+    /// file.
+    #[doc(hidden)]
+    pub fn receivers_in_use(&self, records: &OnCallStore) -> impl Iterator<Item = &Receiver> {
+        let pages = records.hand_pages().iter().map(|page| self.tree.page_route(&page.id).id);
+        let routes = BTreeSet::from_iter(pages);
+        let recipients = self.recipients(routes.iter().map(|id| self.tree.route(*id)));
+        let paged =
+            BTreeSet::from_iter(recipients.list(When::Ever).map(|found| found.name.clone()));
+        self.receivers
+            .iter()
+            .filter(move |receiver| receiver.used || paged.contains(&receiver.name))
     }
 
     /// Returns a receiver, as [`Path::Own`], and all that its pages can go on to. Escalation steps
@@ -85,26 +112,19 @@ impl<'a> Recipient<'a> {
 }
 
 impl<'a, Routes: Iterator<Item = &'a Route>> Recipients<'a, Routes> {
-    /// Adds the receivers that were paged by hand for the alert.
-    #[inline]
-    pub fn with_responders(self, responders: &'a [Arc<str>]) -> Self {
-        Self { responders, ..self }
-    }
-
     /// Lists the recipients: first those at which paths begin, and then the others. A receiver is
     /// listed once for each of its paths.
     pub fn list(self, when: When<'a>) -> impl Iterator<Item = Recipient<'a>>
     where
         Routes: Clone,
     {
-        let Self { config, routes, responders } = self;
+        let Self { config, routes } = self;
         let of_route = move |route: &'a Route| {
             let steps = config.extensions().steps.named(&route.receiver).iter();
             let steps = steps.map(|name| Recipient::first(name, Path::Step));
             iter::once(Recipient::first(&route.receiver, Path::Own)).chain(steps)
         };
-        let added = responders.iter().map(|name| Recipient::first(name, Path::Responder));
-        let firsts = routes.flat_map(of_route).chain(added);
+        let firsts = routes.flat_map(of_route);
         firsts.clone().chain(firsts.flat_map(move |first| onward(config, first, when)))
     }
 
@@ -123,7 +143,6 @@ impl<'a, Routes: Iterator<Item = &'a Route>> Recipients<'a, Routes> {
     pub fn can_notify(mut self, receiver: &str) -> bool {
         let extensions = self.config.extensions();
         self.routes.any(|route| extensions.steps.can_notify(&route.receiver, receiver))
-            || self.responders.iter().any(|first| extensions.schedules.leads_to(first, receiver))
     }
 }
 
@@ -198,8 +217,8 @@ receivers:
     fn each_recipient_is_listed_with_its_path() {
         let text = join_extensions(MAIN.as_bytes(), "more.yml", EXTENSIONS.as_bytes());
         let config = load(&text, &ORIGIN, &RULES).expect("it loads");
-        let (overrides, responders) = (Overrides::default(), [Arc::from("expert")]);
-        let recipients = config.recipients([config.tree.root()]).with_responders(&responders);
+        let overrides = Overrides::default();
+        let recipients = config.recipients([config.tree.root()]);
         let now = When::At(config.roster(&overrides), Timestamp::EPOCH);
         let describe = |Recipient { name, path, origin }| format!("{name} {path:?} {origin}");
         assert_eq!(
@@ -207,7 +226,6 @@ receivers:
             [
                 "duty Own duty",
                 "lead Step lead",
-                "expert Responder expert",
                 "ann OnCall duty",
                 "backup Fallback lead",
                 "bob Fallback lead",
@@ -215,7 +233,7 @@ receivers:
         );
         for (name, is_notified, can_be) in [
             ("ann", true, true),
-            ("expert", true, true),
+            ("expert", false, false),
             ("bob", false, true),
             ("all", false, true),
             ("backup", false, false),

@@ -69,7 +69,11 @@ pub(super) fn resolve(
         return Err(checks.problems);
     }
     checks.timing(root, (GROUP_INTERVAL, REPEAT_INTERVAL), rules.retention);
-    let tree = Tree::new(draft(root));
+    let notifies = |receiver: &&receiver::Receiver| {
+        !receiver.entries.is_empty() || extensions.schedules.target(&receiver.name).is_some()
+    };
+    let pageable = file.receivers.iter().filter(notifies).map(|receiver| &*receiver.name);
+    let tree = Tree::with_pages(draft(root), pageable);
     let mut used: BTreeSet<&str> = tree.iter().map(|route| &*route.receiver).collect();
     extensions_file.warn_of_receivers(&used);
     for name in used.clone() {

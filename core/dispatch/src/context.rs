@@ -66,23 +66,6 @@ impl Context<'_> {
         self.state.config.step_schedule(self.records, self.state.now.wall)
     }
 
-    /// Returns the receivers that were paged by hand for the alerts of a group, sorted.
-    #[inline]
-    pub(super) fn responders(&self, id: GroupId) -> Vec<Arc<str>> {
-        self.state.responders(self.records.responders(), id)
-    }
-
-    /// Returns the steps of an alert that the groups of the receiver `source` send.
-    #[inline]
-    pub(super) fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
-        let mut steps = self.schedule().steps(source, hash, alert);
-        let route = || self.state.config.responder_route(&alert.labels, self.state.now.wall);
-        if steps.last().is_some_and(|step| step.is_responder) && route().receiver != *source {
-            steps.retain(|step| !step.is_responder);
-        }
-        steps
-    }
-
     /// Returns the last step of the receiver `source` that is due for a recipient, with its time.
     #[inline]
     pub(super) fn last_due(
@@ -93,8 +76,8 @@ impl Context<'_> {
         alert: &Alert,
     ) -> Option<(Timestamp, DueStep)> {
         let schedule = self.schedule();
-        let mut steps = self.steps(source, hash, alert);
-        if steps.iter().all(|step| step.is_responder) && self.state.awaits_source(alert) {
+        let mut steps = schedule.steps(source, hash, alert);
+        if steps.is_empty() && self.state.awaits_source(alert) {
             steps.extend(schedule.first_without_count(source, hash, alert));
         }
         schedule.last_due(&steps, to).map(|(at, step)| (at, step.clone()))
@@ -144,10 +127,10 @@ impl Context<'_> {
         if twins.is_empty() {
             return false;
         }
-        let (config, responders) = (self.state.config, self.responders(id));
+        let config = self.state.config;
         let is_notified_by = |routes: &[&Route]| {
             let recipients = config.recipients(routes.iter().copied());
-            recipients.with_responders(&responders).notifies(receiver, self.now())
+            recipients.notifies(receiver, self.now())
         };
         let group = self.state.groups.get(id).expect("only a group has twins");
         let own = config.tree.route(group.route);
@@ -190,36 +173,23 @@ impl Context<'_> {
     /// Returns whether a group still exists under a key. A reload can remove it and reuse its id.
     pub fn has_group(&self, id: GroupId, key: &Key) -> bool {
         self.state.groups.get(id).is_some_and(|group| {
-            group.key == key.group_key && self.can_notify(id, group, &key.receiver)
+            group.key == key.group_key && self.can_notify(group, &key.receiver)
         })
     }
 
-    /// Returns whether a group can notify a receiver, through its route or a responder.
+    /// Returns whether a group can notify a receiver.
     #[inline]
-    pub(super) fn can_notify(&self, id: GroupId, group: &Group, receiver: &str) -> bool {
+    pub(super) fn can_notify(&self, group: &Group, receiver: &str) -> bool {
         let config = self.state.config;
         let recipients = config.recipients([config.tree.route(group.route)]);
-        recipients.with_responders(&self.responders(id)).can_notify(receiver)
+        recipients.can_notify(receiver)
     }
 
-    /// As [`can_notify`](Self::can_notify), for some alerts in the group of a key, which need not
-    /// exist any more. A digest has the alerts of any route.
-    pub(super) fn can_notify_for(&self, key: &Key, hashes: &[u64], receiver: &str) -> bool {
+    /// As [`can_notify`](Self::can_notify), for the group of a key, which need not exist any more.
+    /// A digest has the alerts of any route.
+    pub(super) fn can_notify_for(&self, key: &Key, receiver: &str) -> bool {
         let config = self.state.config;
-        let responders = self.records.responders().receivers(hashes.iter().copied());
         let recipients = config.recipients(config.tree.routes_of(&key.group_key));
-        key.kind() == KeyKind::Digest
-            || recipients.with_responders(&responders).can_notify(receiver)
-    }
-
-    /// Returns whether the responders of some alerts can notify a receiver.
-    #[inline]
-    pub(super) fn is_responder(
-        &self,
-        hashes: impl IntoIterator<Item = u64>,
-        receiver: &str,
-    ) -> bool {
-        let schedules = &self.state.config.extensions().schedules;
-        self.records.responders().can_notify(schedules, hashes, receiver)
+        key.kind() == KeyKind::Digest || recipients.can_notify(receiver)
     }
 }

@@ -19,7 +19,6 @@ mod reached;
 mod refired;
 mod relocate;
 mod renamed;
-mod responders;
 mod returned;
 mod successor;
 
@@ -64,7 +63,6 @@ use campana_model::{
         notified::{self, Deferred, Notes, next},
         reconcile,
     },
-    on_call::Responders,
 };
 use campana_snapshot::paged::Pages;
 
@@ -73,7 +71,7 @@ use self::{
     successor::Successor,
 };
 pub(crate) use self::{
-    inherit::{group_key_of, keys_of},
+    inherit::{group_key_of, keys_of, routes_to},
     relocate::{INTEGRATION_IS_GONE, RECIPIENT_IS_GONE},
 };
 use crate::delivery::Plan;
@@ -122,8 +120,6 @@ pub struct NotificationLog {
     /// Its record, until the journal has it. It is encoded ahead, so that no page waits for that.
     unstored_config: Option<Arc<(Key, Entry)>>,
     naming: Option<naming::Naming>,
-    /// A copy of the on-call store's index, for finding the entries of a group.
-    responders: Responders,
 }
 
 /// The unconfirmed alerts of an entry that are not in its group, and since when that is known.
@@ -232,7 +228,6 @@ impl NotificationLog {
             known_config: None,
             unstored_config: None,
             naming: None,
-            responders: Responders::default(),
             entries,
             ledger: Ledger::default(),
             old_pages: OldPages::default(),

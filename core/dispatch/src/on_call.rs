@@ -1,4 +1,4 @@
-//! On-call: [acknowledgements](acknowledge), escalations and heartbeats. All three
+//! On-call: [acknowledgements](acknowledge), escalations, pages by hand and heartbeats. All of them
 //! keep their records in the [`OnCallStore`], which the engine publishes after each call.
 
 pub mod acknowledge;
@@ -7,18 +7,22 @@ pub mod escalate;
 mod escalator;
 pub mod evidence;
 pub mod false_alarms;
+pub mod hand_pages;
 mod heartbeats;
 pub mod hold;
+mod replacements;
 pub mod submissions;
 mod time_intervals;
+mod unattended;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+use core::time::Duration;
 
 pub use self::escalator::{Selection, escalates, select};
 
 use campana_base::{
     id::{AlertId, GroupId},
-    time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
+    time::{Deadline, Instant, Now, Reason, Timestamp, earliest, earliest_of},
 };
 use campana_config::Config;
 use campana_model::{
@@ -36,15 +40,27 @@ use campana_storage::history::detail::Detail;
 
 use self::{
     escalator::{Escalator, Occasion},
+    hand_pages::{copies, monitor::PageMonitor, responders},
     heartbeats::{BeatSource, HeartbeatMonitor},
 };
 use crate::{context::Context, pipeline::Flush, state::StateRef};
 
-/// The timers of acknowledgements, escalations and heartbeats.
+/// How often pages check whether this member has the state of its peers, and responders whether a
+/// peer has delivered them.
+const PAGE_RECHECK: Duration = Duration::from_secs(1);
+
+/// The timers of acknowledgements, escalations, pages and heartbeats.
 #[derive(Debug, Default)]
 pub struct OnCall {
     escalator: Escalator,
     heartbeats: HeartbeatMonitor,
+    pages: PageMonitor,
+    /// When the responders of 0.7.0 are next made into pages.
+    responders_at: Option<Instant>,
+    /// Until when the checks of pages wait for the state of the peers.
+    pages_wait_until: Instant,
+    /// Whether a simulation posts the alerts of pages itself.
+    are_pages_replayed: bool,
     /// The alerts of heartbeats whose pages are to be withdrawn once they have resolved.
     false_alarms: Vec<u64>,
     /// When acknowledgements run out, with their IDs.
@@ -58,7 +74,9 @@ pub struct OnCall {
 /// Returns whether an acknowledgement or an escalation can affect any notification.
 #[inline]
 pub(super) fn is_in_use(records: &OnCallStore, config: &Config) -> bool {
-    !records.acknowledgements().is_empty() || has_steps(records, config)
+    !records.acknowledgements().is_empty()
+        || !records.hand_pages().is_empty()
+        || has_steps(records, config)
 }
 
 /// Returns whether any alert can have a step.
@@ -89,6 +107,10 @@ impl OnCall {
         }
         self.recheck(state.now.instant, records, state.config);
         self.heartbeats.start(state, records);
+        for page in records.hand_pages().iter() {
+            self.pages.set(&page.id, Timestamp::EPOCH);
+        }
+        self.responders_at = records.responders().next().map(|_| state.now.instant);
     }
 
     /// Applies the active configuration after a reload.
@@ -102,11 +124,18 @@ impl OnCall {
         self.heartbeats.write_all(now, records);
     }
 
-    /// Returns when the next escalation or heartbeat timer is due, or an acknowledgement expires.
+    /// Returns when the next escalation, page or heartbeat timer is due, or an acknowledgement expires.
     pub fn deadline(&self, now: Now) -> Option<Deadline> {
         let expiry = self.expiries.first().map(|(at, _)| now.instant + at.since(now.wall));
         let expiry = expiry.map(|at| Deadline { at, reason: Reason::Group });
-        earliest_of([self.escalator.deadline(), self.heartbeats.deadline(), expiry])
+        let pages = self.pages_due_at(now).map(|at| at.max(self.pages_wait_until));
+        let pages = pages.map(|at| Deadline { at, reason: Reason::Group });
+        earliest_of([self.escalator.deadline(), self.heartbeats.deadline(), expiry, pages])
+    }
+
+    /// Removes the state that no longer has an effect.
+    pub fn sweep(&mut self, now: Timestamp) {
+        self.escalator.sweep(now);
     }
 
     /// Records whether this member has the state of its peers. Its overdue steps wait for that.
@@ -174,17 +203,21 @@ impl OnCall {
                 if has_steps(records, config) {
                     self.escalator.recheck_alerts(now.instant, &new.alerts);
                 }
+                self.recheck_pages(records, &new.alerts);
             }
             (_, _, Content::ManualEscalation(new)) => {
                 let hashes = Vec::from_iter(new.moves.iter().map(|(hash, _)| *hash));
                 self.escalator.recheck_alerts(now.instant, &hashes);
             }
             (_, _, Content::Override(_)) => self.recheck(now.instant, records, config),
-            (Id::Responder(hash, _), _, Content::Responder(new)) if new.is_active() => {
-                self.escalator.recheck_alerts(now.instant, &[*hash]);
+            (_, _, Content::HandPage(new)) => self.pages.set(&new.id, Timestamp::EPOCH),
+            // The records of one request are collected, since they make one page.
+            (_, _, Content::Responder(_)) => {
+                self.responders_at = earliest(self.responders_at, Some(now.instant + PAGE_RECHECK));
             }
             (Id::AcknowledgedFiring(hash, _), ..) => {
-                self.escalator.recheck_soon(now.instant, *hash)
+                self.escalator.recheck_soon(now.instant, *hash);
+                self.recheck_pages(records, &[*hash]);
             }
             (Id::Count(hash, _), Some(Content::Count(old)), Content::Count(new))
                 if has_start_moved(old, new) =>
@@ -252,11 +285,15 @@ impl OnCall {
             // but their firings have ended all the same.
             let kept: &[AlertId] = if flush.alerts.is_empty() { &flush.closing } else { &[] };
             let ended = resolved.iter().map(|(id, _)| id).chain(kept);
-            for id in ended.filter(|id| !state.is_kept_by_peer(**id)) {
-                evidence::on_resolved(cx.records, state.now.wall, state.alert(*id), state.downtime);
+            let ended = ended.copied().filter(|id| !state.is_kept_by_peer(*id));
+            for id in ended.clone() {
+                evidence::on_resolved(cx.records, state.now.wall, state.alert(id), state.downtime);
+            }
+            if !cx.records.hand_pages().is_empty() {
+                copies::on_resolved(state, cx.records, ended);
             }
         }
-        if !escalates(&cx.state, cx.records, group) {
+        if !escalates(&cx.state, group) {
             return Vec::new();
         }
         self.escalator.evaluate(cx, config, group, flush, Occasion::Flush)
@@ -264,18 +301,15 @@ impl OnCall {
 
     /// Checks the steps of an alert that fires again. If the last evaluation of its group found the
     /// alert resolved, no timer is set for them.
-    pub fn on_refired(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
-        self.escalator.check_groups(state, records, id);
+    pub fn on_refired(&mut self, state: &mut StateRef<'_>, id: AlertId) {
+        self.escalator.check_groups(state, id);
     }
 
     /// Checks the steps of a new alert whose count is running, as it is after a lost disk.
     pub fn on_new(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
         let hash = state.alert(id).nflog_hash;
-        if records.responders().of(hash).any(|(_, responder)| responder.is_active()) {
-            // The request has overtaken the post, and its page does not wait for `group_wait`.
-            self.escalator.recheck_soon(state.now.instant, hash);
-        } else if records.counts(hash).any(|(_, count, _)| count.since.is_some()) {
-            self.escalator.check_groups(state, records, id);
+        if records.counts(hash).any(|(_, count, _)| count.since.is_some()) {
+            self.escalator.check_groups(state, id);
         }
     }
 
@@ -285,8 +319,8 @@ impl OnCall {
     }
 
     /// Takes the next group that may have a step due.
-    pub fn pop_due(&mut self, state: &mut StateRef<'_>, records: &OnCallStore) -> Option<GroupId> {
-        self.escalator.pop_due(state, records)
+    pub fn pop_due(&mut self, state: &mut StateRef<'_>) -> Option<GroupId> {
+        self.escalator.pop_due(state)
     }
 
     /// Returns the alerts for the receivers of a group's overdue steps, between two flushes.
@@ -315,6 +349,64 @@ impl OnCall {
         if let Some(at) = ends.max() {
             self.escalator.on_unmuted(state, records, id, at);
         }
+    }
+}
+
+// Pages by hand.
+impl OnCall {
+    /// Returns whether the record or the alerts of a page may have to change.
+    #[inline]
+    pub fn has_due_pages(&self, now: Now) -> bool {
+        self.pages_due_at(now).is_some_and(|at| at <= now.instant)
+    }
+
+    #[inline]
+    fn pages_due_at(&self, now: Now) -> Option<Instant> {
+        let check = self.pages.next_at().map(|at| now.instant + at.since(now.wall));
+        earliest(check, self.responders_at).filter(|_| !self.are_pages_replayed)
+    }
+
+    fn recheck_pages(&mut self, records: &OnCallStore, hashes: &[u64]) {
+        for page in hashes.iter().filter_map(|hash| records.hand_pages().of_alert(*hash)) {
+            self.pages.set(&page.id, Timestamp::EPOCH);
+        }
+    }
+
+    /// Checks the pages that are due, up to about `count` alerts, and returns the alerts to post.
+    /// That waits until this member `has_peers_state`, which may show that a page is over.
+    pub fn check_pages(
+        &mut self,
+        cx: &mut Context<'_>,
+        has_peers_state: bool,
+        count: usize,
+    ) -> AlertBatch {
+        let now = cx.state.now.instant;
+        let mut posts = AlertBatch::new();
+        if !has_peers_state {
+            self.pages_wait_until = now + PAGE_RECHECK;
+            return posts;
+        }
+        self.pages_wait_until = now;
+        if self.responders_at.take_if(|at| *at <= now).is_some() {
+            let is_waiting = responders::convert(cx);
+            // After a lost disk, the senders post their alerts during the warm-up.
+            let warm_up_end = Some(cx.state.downtime.awaits_posts_until()).filter(|at| now < *at);
+            self.responders_at = if is_waiting { Some(now + PAGE_RECHECK) } else { warm_up_end };
+        }
+        self.pages.check_due(&cx.state, cx.records, count, &mut posts);
+        posts
+    }
+
+    /// Checks a page that a request has just changed, and returns the alerts to post.
+    pub fn check_page(&mut self, cx: &mut Context<'_>, id: &Arc<str>) -> AlertBatch {
+        let mut posts = AlertBatch::new();
+        self.pages.check(&cx.state, cx.records, id, &mut posts);
+        posts
+    }
+
+    /// Stops raising and resolving the alerts of pages for good.
+    pub const fn disable_pages(&mut self) {
+        self.are_pages_replayed = true;
     }
 }
 

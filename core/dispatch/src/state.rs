@@ -35,7 +35,6 @@ use campana_model::{
     group::{Group, Groups},
     inhibit::Inhibitor,
     nflog::hashes::has,
-    on_call::Responders,
     route::Route,
     silence::{self, Draft, SetError, Silence, Silences},
 };
@@ -59,6 +58,8 @@ pub struct State {
     single_posts: SinglePosts,
     old_ends: OldEnds,
     lapses: Lapses,
+    /// Whether an alert may be that of a page by hand.
+    has_had_pages: bool,
     scratch: Scratch,
 }
 
@@ -89,6 +90,7 @@ impl State {
             single_posts: SinglePosts::default(),
             old_ends: OldEnds::default(),
             lapses: Lapses::default(),
+            has_had_pages: false,
             scratch: Scratch::default(),
             config,
         }
@@ -97,6 +99,7 @@ impl State {
     /// Continues from a view. `groups` is an empty table that carries the start delay.
     pub fn continue_from(&mut self, view: &View, groups: Groups) {
         self.alerts = Store::from_snapshot(&view.alerts);
+        self.has_had_pages = true;
         self.groups = groups.filled(&view.groups, view.at.instant);
         self.downtime.continue_warm_up(view.at, view.warm_up_ends);
         self.silences.set_table(view.silences.clone());
@@ -172,7 +175,8 @@ impl State {
         is_used: impl Fn(&Entry) -> bool,
     ) {
         let is_used = |entry: &Entry| {
-            matches!(entry.watch, Watch::SinglePost | Watch::AwaitsRepeat) || is_used(entry)
+            matches!(entry.watch, Watch::SinglePost | Watch::Lingering | Watch::AwaitsRepeat)
+                || is_used(entry)
         };
         self.alerts.sweep_unused(now, indexes, is_used, |id, entry| {
             self.inhibitor.on_removed(id, &entry.alert.labels);
@@ -343,15 +347,6 @@ impl StateRef<'_> {
     /// Returns a group's alerts, ascending; none if it is gone.
     pub fn members(&self, group: GroupId) -> &[AlertId] {
         self.groups.get(group).map_or(&[], |group| &group.members)
-    }
-
-    /// Returns the receivers of the responders of a group's alerts, sorted.
-    #[inline]
-    pub(super) fn responders(&self, all: &Responders, group: GroupId) -> Vec<Arc<str>> {
-        if all.is_empty() {
-            return Vec::new();
-        }
-        all.receivers(self.members(group).iter().map(|member| self.alert(*member).nflog_hash))
     }
 
     /// Returns an alert that a group holds.

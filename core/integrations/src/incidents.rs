@@ -21,6 +21,9 @@ const INCIDENTS: &str = "campana/incidents";
 /// The receiver data key of [`Incidents::receiver`].
 const RECEIVER: &str = "campana/incidents-receiver";
 
+/// The name of the former group key in the data of a log entry.
+const GROUP: &str = "campana/incidents-group";
+
 /// Maximum open incidents of steps and rounds. The next one resolves the oldest, so that a single
 /// attempt can resolve them all.
 const NUMBERED_MAX: u64 = 10;
@@ -38,12 +41,14 @@ pub struct Incidents {
     resolved: u64,
     /// The receiver's name in the keys of the numbered incidents, if it has been renamed since.
     receiver: Option<String>,
+    /// The group key under which the incidents were opened, if that was another one.
+    group_key: Option<String>,
 }
 
 impl Incidents {
     /// The incident of ordinary notifications.
     pub const GROUP_KEY: Self =
-        Self { has_group_key: true, opened: 0, resolved: 0, receiver: None };
+        Self { has_group_key: true, opened: 0, resolved: 0, receiver: None, group_key: None };
 
     /// Returns these incidents and a new one.
     #[must_use]
@@ -58,6 +63,13 @@ impl Incidents {
         self
     }
 
+    /// Returns the incidents as those that were opened under a `former` group key.
+    #[must_use]
+    pub fn opened_under(mut self, former: &str) -> Self {
+        self.group_key.get_or_insert_with(|| former.into());
+        self
+    }
+
     /// Returns whether a step or a round has an open incident of its own.
     pub const fn has_numbered(&self) -> bool {
         self.opened > self.resolved
@@ -68,13 +80,15 @@ impl Incidents {
         let Value::Str(text) = data.get(INCIDENTS)? else { return None };
         let number =
             |index: usize| u64::from_str_radix(text.get(16 * index..)?.get(..16)?, 16).ok();
-        let receiver =
-            if let Some(Value::Str(name)) = data.get(RECEIVER) { Some(name.clone()) } else { None };
+        let text_of = |name| {
+            if let Some(Value::Str(text)) = data.get(name) { Some(text.clone()) } else { None }
+        };
         let found = Self {
             has_group_key: number(0)? != 0,
             opened: number(1)?,
             resolved: number(2)?,
-            receiver,
+            receiver: text_of(RECEIVER),
+            group_key: text_of(GROUP),
         };
         let numbered = found.opened.checked_sub(found.resolved)?;
         (numbered <= NUMBERED_MAX + 1 && (found.has_group_key || numbered > 0)).then_some(found)
@@ -82,13 +96,15 @@ impl Incidents {
 
     /// Writes the incidents to receiver data.
     pub fn write(self, data: &mut BTreeMap<String, Value>) {
-        let Self { has_group_key, opened, resolved, receiver } = self;
+        let Self { has_group_key, opened, resolved, receiver, group_key } = self;
         let text = format!("{:016x}{opened:016x}{resolved:016x}", u64::from(has_group_key));
         data.insert(INCIDENTS.into(), Value::Str(text));
-        match receiver {
-            Some(name) => data.insert(RECEIVER.into(), Value::Str(name)),
-            None => data.remove(RECEIVER),
-        };
+        for (name, former) in [(RECEIVER, receiver), (GROUP, group_key)] {
+            match former {
+                Some(former) => data.insert(name.into(), Value::Str(former)),
+                None => data.remove(name),
+            };
+        }
     }
 }
 
@@ -120,7 +136,7 @@ pub(super) fn turn(
 
     let mut unread = context.answers;
     for event in &events {
-        let job = event.job(context.job, incidents.receiver.as_deref());
+        let job = event.job(context.job, &incidents);
         // The event's own responses are the fewest that end it.
         let mut count = unread.len().min(1);
         let outcome = loop {
@@ -148,12 +164,15 @@ pub(super) fn turn(
 
 impl Event {
     /// Returns the job with the group key from which the service derives this incident's key.
-    fn job(&self, job: &Job, former_receiver: Option<&str>) -> Job {
-        let Some(number) = self.number else { return job.clone() };
+    fn job(&self, job: &Job, incidents: &Incidents) -> Job {
         let mut notification = Notification::clone(&job.notification);
         let Notification { group_key, receiver, tick, .. } = &*job.notification;
-        let receiver = former_receiver.unwrap_or(receiver);
-        notification.group_key = format!("{group_key}/escalation:{receiver}/{number}").into();
+        let group_key = incidents.group_key.as_deref().unwrap_or(group_key);
+        let receiver = incidents.receiver.as_deref().unwrap_or(receiver);
+        notification.group_key = match self.number {
+            Some(number) => format!("{group_key}/escalation:{receiver}/{number}").into(),
+            None => group_key.into(),
+        };
         let mut integration = job.integration.clone();
         if self.is_retirement {
             let resolve = |mut copy: NotificationAlert| {

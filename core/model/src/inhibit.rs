@@ -16,6 +16,8 @@ use alloc::{sync::Arc, vec::Vec};
 
 use campana_labels::{Labels, Matcher, Matchers};
 
+use crate::page_label::is_page;
+
 /// The name of the alerts of all heartbeats.
 pub const HEARTBEAT_ALERT: &str = "HeartbeatMissing";
 
@@ -45,6 +47,8 @@ impl Rule {
             && !(self.source.matches(target) && self.target.matches(source))
             && self.equal.iter().all(agree)
             && !(self.separates(source) && self.separates(target))
+            && !is_page(source)
+            && !is_page(target)
     }
 
     /// Returns whether an alert is one of those that this rule keeps from inhibiting each other.

@@ -18,6 +18,7 @@ pub mod interval;
 pub mod mesh;
 pub mod nflog;
 pub mod on_call;
+pub mod page_label;
 pub mod route;
 pub mod silence;
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod acknowledgements;
 mod calendar;
 mod duty;
 pub mod escalation;
+pub mod hand_page;
 pub mod heartbeat;
 pub mod job_result;
 mod maintenance;
@@ -36,16 +37,16 @@ pub use self::{
     acknowledgements::Acknowledgements,
     duty::Duty,
     escalation::DueStep,
+    hand_page::{HandPage, PageDraft, PageError, Paged},
     heartbeat::{Heartbeat, HeartbeatStatus, Heartbeats, JobSchedule, Period},
     job_result::JobReport,
     maintenance::{MaintenanceWindow, MaintenanceWindows, Occurrence},
     manual::{Escalated, EscalatedStep, EscalationDraft, EscalationError, ManualEscalation},
     overrides::{Override, OverrideDraft, OverrideError, Overrides},
     reach::Reach,
-    responder::Responders,
     roster::{Roster, Shift},
     schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
-    settings::{AcknowledgementSettings, Escalation, EscalationStep},
+    settings::{AcknowledgementSettings, Escalation, EscalationStep, Per},
     store::OnCallStore,
     typed_time::{parse_printed_time, parse_shift_time},
 };

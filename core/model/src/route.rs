@@ -3,6 +3,9 @@
 //! A [`Draft`] holds the options as configured, where a missing one is inherited. [`Tree::new`]
 //! resolves it once per configuration: every [`Route`] of the tree then knows all of its options,
 //! and an alert is routed by comparing its labels only.
+//!
+//! A page by hand takes none of the configured routes. The tree has a *page route* for each
+//! receiver, so that the rest of the engine treats a page like any other alert.
 
 #[cfg(test)]
 mod tests;
@@ -12,6 +15,8 @@ use core::time::Duration;
 
 use campana_base::{id::RouteId, map::Map};
 use campana_labels::{Labels, Matcher, Matchers, index::Index};
+
+use crate::page_label::{self, PAGE_LABEL};
 
 /// The default `group_wait` of the root route.
 pub const GROUP_WAIT: Duration = Duration::from_secs(30);
@@ -70,7 +75,7 @@ pub struct Draft {
 pub struct Route {
     /// The route's index in the tree.
     pub id: RouteId,
-    /// The parent route; the root has none.
+    /// The parent route; the root and the routes of pages by hand have none.
     pub parent: Option<RouteId>,
     /// The receiver's name.
     pub receiver: Arc<str>,
@@ -149,8 +154,13 @@ impl Route {
 /// The routing tree of one configuration. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Tree {
-    /// In depth-first order; the root is the first.
+    /// The configured routes in depth-first order, and then the page routes. The first of those is
+    /// for the pages whose receiver is gone.
     nodes: Arc<[Route]>,
+    /// The number of configured routes.
+    configured: usize,
+    /// The other page routes, by the end of their pages' IDs.
+    page_routes: Arc<BTreeMap<String, RouteId>>,
     /// The children of each route that has many. Ids ascend among siblings, so the sorted
     /// candidates of an index are in the order the children are tried.
     many: Arc<Map<RouteId, Index<RouteId>>>,
@@ -163,6 +173,13 @@ impl Tree {
     ///
     /// The draft must be valid; loading the configuration rejects invalid routes.
     pub fn new(root: Draft) -> Self {
+        Self::with_pages(root, [])
+    }
+
+    /// As [`new`](Self::new), with the receivers that can be paged by hand.
+    #[doc(hidden)]
+    pub fn with_pages<'a>(root: Draft, receivers: impl IntoIterator<Item = &'a str>) -> Self {
+        let root_receiver = root.receiver.clone().unwrap_or_default();
         let mut nodes: Vec<Route> = Vec::new();
         // A stack instead of recursion: the last entry is the next route in depth-first order.
         let mut open: Vec<(Draft, Option<RouteId>, usize)> = Vec::from([(root, None, 0)]);
@@ -186,9 +203,27 @@ impl Tree {
             }
             many.insert(route.id, index);
         }
+        let configured = nodes.len();
+        let mut add = |receiver: Arc<str>, id_pattern: &str| {
+            let id = RouteId(u32::try_from(nodes.len()).expect("a file holds fewer receivers"));
+            nodes.push(page_route(&nodes[0], id, receiver, id_pattern));
+            id
+        };
+        add(root_receiver, ".+");
+        let page_routes = BTreeMap::from_iter(receivers.into_iter().map(|receiver| {
+            let hash = page_label::receiver_hash(receiver);
+            let id = add(receiver.into(), &format!(".+-{hash}"));
+            (hash, id)
+        }));
         let mut by_key = Vec::from_iter(nodes.iter().map(|it| it.id));
         by_key.sort_by_key(|id| &nodes[id.0 as usize].key);
-        Self { nodes: nodes.into(), many: Arc::new(many), by_key: by_key.into() }
+        Self {
+            nodes: nodes.into(),
+            configured,
+            page_routes: Arc::new(page_routes),
+            many: Arc::new(many),
+            by_key: by_key.into(),
+        }
     }
 
     /// Returns a route. The id must come from this tree.
@@ -215,18 +250,44 @@ impl Tree {
     }
 
     /// Returns whether another tree groups all alerts in the same way, under the same route ids and
-    /// for the same receivers. Timing options and route labels may differ.
+    /// for the same receivers. Timing options, route labels and page routes may differ.
     pub fn groups_as(&self, other: &Self) -> bool {
         let is_alike = |(a, b): (&Route, &Route)| {
             (&a.path, &a.receiver, a.continues) == (&b.path, &b.receiver, b.continues)
                 && (&a.matchers, &a.group_by) == (&b.matchers, &b.group_by)
         };
-        self.nodes.len() == other.nodes.len() && self.iter().zip(other).all(is_alike)
+        self.configured == other.configured && self.iter().zip(other).all(is_alike)
     }
 
-    /// Returns all routes, depth-first.
+    /// Returns whether another tree that [groups alike](Self::groups_as) has the same page routes.
+    #[doc(hidden)]
+    pub fn pages_as(&self, other: &Self) -> bool {
+        self.page_routes == other.page_routes
+    }
+
+    /// Returns all configured routes, depth-first.
     pub fn iter(&self) -> core::slice::Iter<'_, Route> {
-        self.nodes.iter()
+        self.nodes[..self.configured].iter()
+    }
+
+    /// Returns the configured routes and the page routes, in the order of their IDs.
+    #[doc(hidden)]
+    pub fn all(&self) -> &[Route] {
+        &self.nodes
+    }
+
+    /// Returns whether a route is for pages by hand, and so is not in the configuration.
+    #[inline]
+    pub const fn is_for_pages(&self, id: RouteId) -> bool {
+        id.0 as usize >= self.configured
+    }
+
+    /// Returns the route of the page with this ID. It leads to the root route's receiver if the
+    /// page's own is gone.
+    #[doc(hidden)]
+    pub fn page_route(&self, page_id: &str) -> &Route {
+        let own = self.page_routes.get(page_label::receiver_hash_in(page_id));
+        &self.nodes[own.map_or(self.configured, |id| id.0 as usize)]
     }
 
     /// Appends the routes an alert with these labels goes to, in the order they are tried.
@@ -234,7 +295,9 @@ impl Tree {
     /// A route is tried only if its own matchers match. Its children are tried in order, up to the
     /// first that matches and does not continue; if none matches, the route itself is the result.
     pub fn matches(&self, labels: &Labels, out: &mut Vec<RouteId>) {
-        if self.root().matchers.matches(labels) {
+        if let Some(page_id) = page_label::page_id(labels) {
+            out.push(self.page_route(page_id).id);
+        } else if self.root().matchers.matches(labels) {
             self.descend(self.root(), labels, out);
         }
     }
@@ -273,6 +336,34 @@ impl<'a> IntoIterator for &'a Tree {
 
     fn into_iter(self) -> Self::IntoIter {
         self.iter()
+    }
+}
+
+/// Returns the route of the pages whose IDs match a regular expression, which only names the route.
+fn page_route(root: &Route, id: RouteId, receiver: Arc<str>, id_pattern: &str) -> Route {
+    let mut group_by = root.group_by.clone();
+    if let GroupBy::Names(names) = &mut group_by {
+        names.extend([PAGE_LABEL, "alertname"].map(Arc::from));
+        names.sort();
+        names.dedup();
+    }
+    let key = Arc::<str>::from(format!("{}/{{{PAGE_LABEL}=~\"{id_pattern}\"}}", root.key));
+    Route {
+        id,
+        parent: None,
+        receiver,
+        matchers: Matchers::default(),
+        continues: false,
+        group_by,
+        group_wait: Duration::ZERO,
+        group_interval: root.group_interval,
+        repeat_interval: root.repeat_interval,
+        mute_time_intervals: Vec::new(),
+        active_time_intervals: Vec::new(),
+        labels: root.labels.clone(),
+        path: key.clone(),
+        key,
+        children: Vec::new(),
     }
 }
 

@@ -127,6 +127,7 @@ impl Silence {
     pub fn matches(&self, labels: &Labels) -> bool {
         self.matcher_sets.iter().any(|set| !set.is_empty() && set.matches(labels))
             && !self.is_for_some_receivers()
+            && !crate::page_label::is_page(labels)
     }
 
     /// Orders two versions of one silence: the later update is greater. Versions with the same

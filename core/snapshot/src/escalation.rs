@@ -45,7 +45,8 @@ impl View {
             let steps = self.escalation_steps(id, entry, now);
             let escalates =
                 |route| schedule.configured(source(route), &entry.alert).next().is_some();
-            if steps.iter().all(|step| step.is_responder)
+            if steps.is_empty()
+                && !self.records.is_answered_page(entry.nflog_hash, now)
                 && self.routes(id, entry).iter().copied().any(escalates)
                 && !self.is_escalation_muted(id, entry, now)
             {
@@ -114,16 +115,11 @@ impl View {
         now: Timestamp,
     ) -> Option<Duty> {
         let source = &self.config.tree.route(group.route).receiver;
-        let responders = self.records.responders().receivers([entry.nflog_hash]);
-        self.schedule(now).with(&responders).duty(
-            (source, receiver),
-            firing::start(&entry.alert),
-            false,
-        )
+        self.schedule(now).duty((source, receiver), firing::start(&entry.alert), false)
     }
 
-    /// Returns whether an alert is a person's: they have acknowledged it, or one of its routes, a
-    /// step that was delivered or a responder pages them now.
+    /// Returns whether an alert is a person's: they have acknowledged it, or one of its routes or a
+    /// step that was delivered pages them now.
     pub fn belongs_to(&self, person: &str, id: AlertId, entry: &Entry, now: Timestamp) -> bool {
         let is_person = |name: &str| name.eq_ignore_ascii_case(person);
         let pages =
@@ -139,10 +135,6 @@ impl View {
             .all_active(entry.nflog_hash, now)
             .any(|it| is_person(&it.created_by))
             || routes.any(|it| pages(&it.receiver) || has_step(it))
-            || self
-                .schedule(now)
-                .responder_steps(entry.nflog_hash)
-                .any(|step| pages(&step.receiver))
     }
 
     /// Returns whether every integration of a step's receiver has received it in a group.
@@ -164,7 +156,7 @@ impl View {
             match path {
                 Path::Own | Path::Step => all.push(name),
                 Path::OnCall => selected.push(name),
-                Path::Responder | Path::Fallback => {}
+                Path::Fallback => {}
             }
         }
         let steps = self.config.extensions().steps.get(&route.receiver);
@@ -173,37 +165,7 @@ impl View {
             let channels = notified.chain(selected).filter_map(|name| steps.selectable(name));
             all.extend(BTreeSet::from_iter(channels));
         }
-        for receiver in self.group_responders(group, now) {
-            if !all.contains(&receiver) {
-                all.push(receiver);
-            }
-        }
         all
-    }
-
-    /// Returns the responders and their channels that a group notifies now, or has notified.
-    fn group_responders(&self, group: &Group, now: Timestamp) -> Vec<&Arc<str>> {
-        let responders = self.responders(group);
-        if responders.is_empty() {
-            return Vec::new();
-        }
-        let schedule = self.schedule(now);
-        let source = &self.config.tree.route(group.route).receiver;
-        let mut found = Vec::new();
-        for entry in group.members.iter().filter_map(|id| self.alerts.get(id.0)) {
-            let route = || self.config.responder_route(&entry.alert.labels, now);
-            let steps = schedule.responder_steps(entry.nflog_hash);
-            let steps = steps.filter(|_| route().receiver == *source);
-            for receiver in steps.filter_map(|step| self.config.receiver(&step.receiver)) {
-                found.push(&receiver.name);
-                found.extend(self.roster().selected(&receiver.name, now));
-            }
-        }
-        let logged = self.nflog.keys_of(&group.key).map(|key| &key.receiver);
-        found.extend(logged.filter(|name| {
-            responders.iter().any(|responder| schedule.schedules.leads_to(responder, name))
-        }));
-        found
     }
 
     /// Returns whether a filter names the receiver of a step that was notified of a route's alert.
@@ -218,16 +180,14 @@ impl View {
     }
 
     /// Returns the receivers of steps that were notified that an alert of a route fires, themselves
-    /// or through the channel that they select, and the alert's responders.
+    /// or through the channel that they select.
     pub fn escalated_to<'a>(
         &'a self,
         route: &'a Route,
         entry: &'a Entry,
     ) -> impl Iterator<Item = &'a Arc<str>> {
-        let responders = self.records.responders().of(entry.nflog_hash);
-        let responders = responders.filter(|(_, responder)| responder.is_active());
         let steps = self.config.extensions().steps.get(&route.receiver);
-        let reached = steps.into_iter().flat_map(move |steps| {
+        steps.into_iter().flat_map(move |steps| {
             let group_key = route.group_key(&route.group_labels(&entry.alert.labels)).into();
             let logged =
                 self.nflog.keys_of(&group_key).filter_map(|it| steps.selectable(&it.receiver));
@@ -246,7 +206,6 @@ impl View {
                 };
                 has(receiver) || roster.selected(receiver, now).any(|it| has(it) && is_reached(it))
             })
-        });
-        reached.chain(responders.map(|(receiver, _)| receiver))
+        })
     }
 }

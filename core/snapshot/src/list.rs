@@ -418,7 +418,7 @@ impl View {
                     .is_some_and(|receiver| selects(&filter.receiver_matchers, &receiver.labels));
             ReceiverMatch { by_name, by_labels }
         };
-        self.config.tree.iter().map(choose).collect()
+        self.config.tree.all().iter().map(choose).collect()
     }
 }
 

@@ -3,12 +3,12 @@
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
 use campana_base::{id::AlertId, time::Timestamp};
+use campana_config::Receiver;
 use campana_model::{
-    alert::Entry,
-    group::Group,
+    alert::{Entry, Watch},
     on_call::{
         Acknowledgement, Acknowledgements, DueStep, HeartbeatStatus, Overrides, Roster,
-        escalation::Schedule,
+        escalation::Schedule, hand_page::HandPages,
     },
 };
 
@@ -55,15 +55,14 @@ impl View {
         covered
     }
 
-    /// Returns the receivers that were paged by hand for the alerts of a group, sorted.
-    pub fn responders(&self, group: &Group) -> Vec<Arc<str>> {
-        let members = group.members.iter().filter_map(|id| self.alerts.get(id.0));
-        self.records.responders().receivers(members.map(|entry| entry.nflog_hash))
+    /// Returns all stored pages by hand, including those that have ended.
+    pub const fn hand_pages(&self) -> &HandPages {
+        self.records.hand_pages()
     }
 
-    /// Returns the receivers that were paged by hand for an alert, also in an earlier firing.
-    pub fn responders_of(&self, entry: &Entry) -> impl Iterator<Item = &Arc<str>> {
-        self.records.responders().of(entry.nflog_hash).map(|(receiver, _)| receiver)
+    /// Returns the receivers that a route or a page by hand can notify, in the order of the file.
+    pub fn receivers_in_use(&self) -> impl Iterator<Item = &Receiver> {
+        self.config.receivers_in_use(&self.records)
     }
 
     /// Returns the state that determines when escalation steps are due, as of `now`.
@@ -72,8 +71,7 @@ impl View {
     }
 
     /// Returns the past and future steps of a firing alert, earliest first. Before its first flush,
-    /// or if its last flush found it muted, it has only those of the receivers that were paged by
-    /// hand. The steps of an acknowledged alert count from the end of the acknowledgement.
+    /// or if its last flush found it muted, it has none. The steps of an acknowledged alert count from the end of the acknowledgement.
     pub fn escalation_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
         let mut steps = self.all_steps(id, entry, now);
         steps.retain(|it| !it.is_first());
@@ -109,6 +107,8 @@ impl View {
         for route in self.routes(id, entry).iter().map(|it| self.config.tree.route(*it)) {
             steps.extend(schedule.steps(&route.receiver, entry.nflog_hash, &entry.alert));
         }
+        // A single post has no further round after its last step.
+        steps.retain(|step| entry.watch != Watch::Lingering || step.due_at <= now);
         steps.sort_by(|a, b| (a.due_at, &a.receiver).cmp(&(b.due_at, &b.receiver)));
         steps.dedup_by(|a, b| (a.due_at, &a.receiver) == (b.due_at, &b.receiver));
         steps

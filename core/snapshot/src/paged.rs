@@ -2,12 +2,13 @@
 
 use alloc::vec::Vec;
 
-use campana_base::cow_slab::Sorted;
+use campana_base::{cow_slab::Sorted, time::Timestamp};
 use campana_config::Config;
 use campana_model::{
     alert::{Entry, firing},
     digest_key,
     nflog::{Key, KeyKind, Log, Pending, hashes::has, log},
+    on_call::AcknowledgementDraft,
 };
 
 use crate::View;
@@ -24,6 +25,18 @@ pub struct Pages<'a> {
 }
 
 impl Pages<'_> {
+    /// Returns whether an acknowledgement would cover an alert. That of a page by hand needs
+    /// matchers that name it, or an author whom it has reached.
+    pub fn is_answered_by(
+        self,
+        draft: &AcknowledgementDraft,
+        entry: &Entry,
+        now: Timestamp,
+    ) -> bool {
+        draft.fits(entry, now)
+            && (draft.selects(entry, now) || self.have_reached(&draft.created_by, entry))
+    }
+
     /// Returns whether a channel of the person with this name has got the current firing of an
     /// alert, from a group or as a fallback. A missed call or a page in flight counts too.
     pub fn have_reached(self, person: &str, entry: &Entry) -> bool {

@@ -1,6 +1,6 @@
 //! Requests that change the engine's state, and their results.
 
-use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use campana_config::access::UNCHECKED;
@@ -9,8 +9,9 @@ use campana_model::{
     alert::AlertBatch,
     on_call::{
         AcknowledgementDraft, AcknowledgementError, Escalated, EscalationDraft, EscalationError,
-        JobReport, OverrideDraft,
+        JobReport, OverrideDraft, PageDraft, PageError, Paged,
     },
+    page_label::PAGE_LABEL,
     silence,
 };
 use thiserror::Error;
@@ -32,9 +33,12 @@ pub enum Request {
     },
     /// Puts a person on call for a period.
     CreateOverride(Box<OverrideDraft>),
+    /// Pages a receiver with a text.
+    CreatePage(Box<PageDraft>),
     /// Ends the override with this ID.
     EndOverride(Arc<str>),
-    /// Ends the acknowledgements of the matching alerts, and makes their next step due.
+    /// Ends the acknowledgements of the matching alerts, and makes their next step due. If it
+    /// names a receiver, it only pages that one with copies of the alerts.
     Escalate(Box<EscalationDraft>),
     /// Ends the acknowledgement with this ID.
     ExpireAcknowledgement(Arc<str>),
@@ -57,6 +61,8 @@ pub enum Request {
     },
     /// An HTTP request to a heartbeat, which may be a beat, a failure or neither.
     ReportJob(Box<JobReport>),
+    /// Resolves the page by hand with this ID.
+    ResolvePage(Arc<str>),
     /// Sends test notifications to a receiver.
     TestReceiver(Box<ReceiverTest>),
     /// Starts, reports or cancels a replay of history with another configuration.
@@ -72,11 +78,18 @@ pub type RequestResult = Result<Response, RequestError>;
 pub enum Response {
     /// The ID of the new acknowledgement.
     Acknowledged(Arc<str>),
+    /// As `Acknowledged`, but the matchers also fit unanswered pages that they do not name.
+    AcknowledgedWithoutPages {
+        /// The ID of the new acknowledgement.
+        id: Arc<str>,
+        /// The IDs of those pages, which stay open.
+        open_pages: Vec<Arc<str>>,
+    },
     /// The acknowledgement has ended.
     AcknowledgementExpired,
     /// The valid alerts were stored. Holds one error message per rejected alert, in request order.
     AlertsPosted(Vec<String>),
-    /// The acknowledgement or the override had ended before the request, which has changed nothing.
+    /// The acknowledgement, override or page had ended before the request, which changed nothing.
     AlreadyEnded,
     /// The beat was accepted.
     BeatAccepted,
@@ -88,6 +101,10 @@ pub enum Response {
     OverrideCreated(Arc<str>),
     /// The override has ended.
     OverrideEnded,
+    /// The new page by hand, or the one that the same request has just made.
+    Paged(Box<Paged>),
+    /// The page by hand has resolved.
+    PageResolved,
     /// The result of each integration of the receiver.
     ReceiverTested(Vec<IntegrationTestResult>),
     /// The new configuration is active. If it prevents notifications or shifts change hands, holds
@@ -131,6 +148,15 @@ pub enum RequestError {
     /// No firing alert matches.
     #[error("{}", AcknowledgementError::NoAlerts)]
     NothingToAcknowledge,
+    /// The matchers fit nothing but the unanswered pages with these IDs, which they do not name.
+    #[error(
+        "only pages by hand match, and they are still open; to select one, add the matcher {}",
+        Vec::from_iter(.0.iter().map(|id| format!("{PAGE_LABEL}={id:?}"))).join(" or ")
+    )]
+    OnlyPagesMatch(Vec<Arc<str>>),
+    /// The page by hand was rejected.
+    #[error("{0}")]
+    Page(PageError),
     /// The receiver test did not run.
     #[error("cannot start the receiver test: {0:?}")]
     ReceiverTest(ReceiverTestError),

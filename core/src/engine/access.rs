@@ -23,9 +23,9 @@ use campana_model::{
     alert::Entry,
     nflog::hashes::{has, sorted},
     on_call::{
-        Acknowledgement, AcknowledgementDraft, EscalationDraft, ManualEscalation, OnCallStore,
-        Override,
+        Acknowledgement, AcknowledgementDraft, EscalationDraft, HandPage, OnCallStore, Override,
     },
+    page_label::{is_page, names_page},
     silence::{Draft, Silence, Table, wire::OTHERS},
 };
 use campana_snapshot::{
@@ -38,6 +38,8 @@ pub(super) const EXPIRE_ACKNOWLEDGEMENT: &str = "acknowledgement.expire";
 const ESCALATE: &str = "escalation.create";
 pub(super) const OVERRIDE: &str = "override.create";
 pub(super) const END_OVERRIDE: &str = "override.end";
+pub(super) const PAGE: &str = "page.create";
+pub(super) const RESOLVE_PAGE: &str = "page.resolve";
 
 /// Maximum statements of the access rules that one reload records as added, and as removed. A last
 /// record counts the others.
@@ -79,11 +81,25 @@ struct Answerer<'a> {
 impl Answerer<'_> {
     /// Checks the matchers of a draft against the actor's scopes. Other matchers will do if they
     /// select an alert that has paged the actor, and besides only alerts within the scopes.
-    fn check(self, subject: &'static str, draft: &AcknowledgementDraft) -> Result<(), ScopeError> {
-        let checked = self.actor.check_scope(Permission::Acknowledge, subject, &draft.matcher_sets);
+    /// Any scope allows matchers that name a page by hand.
+    fn check(
+        self,
+        subject: &'static str,
+        draft: &AcknowledgementDraft,
+        selects: impl Fn(&Entry) -> bool,
+    ) -> Result<(), ScopeError> {
+        let scoped = draft.matcher_sets.iter().filter(|set| !names_page(set));
+        let scoped = Vec::from_iter(scoped.cloned());
+        if scoped.len() < draft.matcher_sets.len()
+            && scoped.is_empty()
+            && self.actor.may(Permission::Acknowledge)
+        {
+            return Ok(());
+        }
+        let checked = self.actor.check_scope(Permission::Acknowledge, subject, &scoped);
         let Err(error @ ScopeError::Outside { .. }) = checked else { return checked };
         let selected = self.state.alerts().iter().map(|(_, entry)| entry);
-        let selected = selected.filter(|entry| draft.selects(entry, self.now));
+        let selected = selected.filter(|entry| selects(entry));
         let (paged, others): (Vec<_>, Vec<_>) = selected.partition(|entry| self.was_paged(entry));
         match others.into_iter().find(|entry| !self.is_in_scope(entry)) {
             _ if paged.is_empty() => Err(error),
@@ -95,7 +111,10 @@ impl Answerer<'_> {
     }
 
     fn is_in_scope(self, entry: &Entry) -> bool {
-        self.actor.scopes(Permission::Acknowledge).any(|scope| scope.contains(&entry.alert.labels))
+        let labels = &entry.alert.labels;
+        self.actor
+            .scopes(Permission::Acknowledge)
+            .any(|scope| scope.contains(labels) || is_page(labels))
     }
 
     fn was_paged(self, entry: &Entry) -> bool {
@@ -166,7 +185,8 @@ impl Auditor {
             Request::Acknowledge(draft) => {
                 let mut record = actor.audit(ACKNOWLEDGE, &describe("", &draft.matcher_sets));
                 replace_author(actor, &mut draft.created_by, &mut record);
-                self.attempt(now, record, answerer.check("the acknowledgement", draft))?;
+                let covers = |entry: &Entry| pages.is_answered_by(draft, entry, wall);
+                self.attempt(now, record, answerer.check("the acknowledgement", draft, covers))?;
             }
             Request::Escalate(draft) => {
                 let EscalationDraft { selection: draft, receiver } = &mut **draft;
@@ -174,13 +194,27 @@ impl Auditor {
                 let mut record =
                     actor.audit(ESCALATE, &describe_escalation("", sets, receiver.as_deref()));
                 replace_author(actor, &mut draft.created_by, &mut record);
-                self.attempt(now, record, answerer.check("the escalation", draft))?;
+                let selects = |entry: &Entry| draft.selects(entry, wall);
+                self.attempt(now, record, answerer.check("the escalation", draft, selects))?;
             }
             Request::ExpireAcknowledgement(id) => {
                 let stored = on_call.acknowledgements().get(id);
                 let object = describe(id, stored.map_or(&[], |stored| &stored.matcher_sets));
                 let checked = stored.map_or(Ok(()), |stored| self.check_expiry(answerer, stored));
                 self.attempt(now, actor.audit(EXPIRE_ACKNOWLEDGEMENT, &object), checked)?;
+            }
+            Request::CreatePage(draft) => {
+                let mut record = actor.audit(PAGE, &describe_page("", &draft.receiver));
+                replace_author(actor, &mut draft.created_by, &mut record);
+                self.attempt(now, record, check_page(actor, None))?;
+            }
+            Request::ResolvePage(id) => {
+                let checked = if actor.may(Permission::Acknowledge) {
+                    Ok(())
+                } else {
+                    check_page(actor, on_call.hand_pages().get(id).map(|page| &**page))
+                };
+                self.attempt(now, actor.audit(RESOLVE_PAGE, id), checked)?;
             }
             Request::CreateOverride(draft) => {
                 let mut record =
@@ -215,7 +249,12 @@ impl Auditor {
         self.actor = None;
         let results: Vec<Result<&str, String>> = match result {
             Ok(Response::SilenceStored(id)) => [Ok(&*id.0)].into(),
-            Ok(Response::Acknowledged(id) | Response::OverrideCreated(id)) => [Ok(&**id)].into(),
+            Ok(
+                Response::Acknowledged(id)
+                | Response::AcknowledgedWithoutPages { id, .. }
+                | Response::OverrideCreated(id),
+            ) => [Ok(&**id)].into(),
+            Ok(Response::Paged(paged)) => [Ok(&*paged.id)].into(),
             Ok(Response::Escalated(escalated)) => [Ok(&*escalated.id)].into(),
             Ok(Response::SilencesImported(all)) => all
                 .iter()
@@ -351,9 +390,17 @@ impl Auditor {
     }
 
     /// Records a manual escalation, if a request with an actor has caused it.
-    pub(super) fn on_escalated(&mut self, new: &ManualEscalation) {
+    pub(super) fn on_escalated(&mut self, id: &str, sets: &[Matchers], receiver: Option<&str>) {
         self.record(ESCALATE, || ChangedObject {
-            description: describe_escalation(&new.id, &new.matcher_sets, new.receiver.as_deref()),
+            description: describe_escalation(id, sets, receiver),
+            ends_at: None,
+        });
+    }
+
+    /// Records a change of a page by hand, if a request with an actor has caused it.
+    pub(super) fn on_page_changed(&mut self, action: &str, changed: &HandPage) {
+        self.record(action, || ChangedObject {
+            description: describe_page(&changed.id, &changed.receiver),
             ends_at: None,
         });
     }
@@ -458,6 +505,14 @@ fn replace_author(actor: &Actor, created_by: &mut Arc<str>, record: &mut AuditRe
     }
 }
 
+/// Checks that an actor may page, and is the author of the `stored` page, if there is one.
+fn check_page(actor: &Actor, stored: Option<&HandPage>) -> Result<(), ScopeError> {
+    if !actor.may(Permission::Page) {
+        return Err(ScopeError::NoPermission(actor.lacks(Permission::Page)));
+    }
+    stored.is_none_or(|page| actor.user() == Some(&page.created_by)).ok_or(ScopeError::OthersPage)
+}
+
 fn check_stored(actor: &Actor, stored: &Silence) -> Result<(), ScopeError> {
     actor.check_scope(Permission::Silence, "the stored silence", &stored.matcher_sets)
 }
@@ -482,4 +537,8 @@ fn check_raw_fields(
 fn describe_escalation(id: &str, sets: &[Matchers], receiver: Option<&str>) -> String {
     let to = receiver.map(|receiver| format!(" to {}", quote(receiver)));
     describe(id, sets) + &to.unwrap_or_default()
+}
+
+fn describe_page(id: &str, receiver: &str) -> String {
+    format!("{id} to {}", quote(receiver)).trim_start().into()
 }

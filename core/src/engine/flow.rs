@@ -6,6 +6,7 @@ mod cluster;
 mod drain;
 mod escalations;
 mod flushes;
+mod hand_pages;
 mod heartbeats;
 mod held;
 mod overrides;
@@ -47,6 +48,7 @@ impl Engine {
     /// Removes the state that refers to deliveries, silences and peers that are gone.
     pub(super) fn sweep_components(&mut self, now: Now) {
         self.dispatcher.sweep(&self.state);
+        self.on_call.sweep(now.wall);
         let Parts { cx, notifier, .. } = self.parts(now);
         notifier.sweep(&cx);
         cx.log.sweep_reached();

@@ -28,7 +28,10 @@ use campana_dispatch::{
         Abandoned, KnownConfig, MovedPending, Mover, NotificationLog, Reached, ReturnedEntries,
     },
     notifier::Notifier,
-    on_call::{OnCall, acknowledge},
+    on_call::{
+        OnCall, acknowledge,
+        hand_pages::{self, responders},
+    },
     state::{NewStart, RestoredAlerts, State},
 };
 use campana_gossip::Cluster;
@@ -155,7 +158,6 @@ impl Engine {
         last_config: Option<KnownConfig>,
     ) -> (Vec<Abandoned>, Vec<Redirected>) {
         let earlier_runs = saved.earlier_runs();
-        self.observers.restore_health(saved.health);
         let counts = [
             (Part::Silences, saved.silences.len()),
             (Part::Nflog, saved.nflog.len()),
@@ -183,7 +185,8 @@ impl Engine {
         // Nothing else shows that these have ended, so their next firing would be acknowledged.
         let dropped = sorted(saved.dropped.iter().map(Labels::nflog_hash).collect());
         acknowledge::expire_for(now.wall, &dropped, &mut self.records);
-        self.nflog.set_responders(self.records.responders());
+        let (cx, observers, _) = self.observing(now);
+        observers.restore_health(&cx, saved.health);
         self.remove_shortened_silences(now);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         self.nflog.mark_refired(now.wall, |_| true);
@@ -228,6 +231,7 @@ impl Engine {
         if self.nflog().all().next().is_some() {
             self.store_known_config(now);
         }
+        responders::withdraw_pending(&mut self.parts(now).cx);
         let abandoned = self.move_pending(now);
         for timer in self.state.resume_groups(now, saved.groups) {
             self.storage.note_timer(now.instant, timer);
@@ -333,7 +337,7 @@ impl Engine {
         let old = self.state.replace_config(config);
         self.state.rebuild_inhibitor(&old);
         // Most reloads do not change the grouping, and then need no synchronous scan of the state.
-        let old_grouping = if self.state.config().tree.groups_as(&old.tree) {
+        let old_grouping = if self.state.groups_alike(&self.state.config().tree, &old.tree) {
             None
         } else {
             let old_groups = self.state.group_states(now, &old);
@@ -377,6 +381,8 @@ impl Engine {
         let old_roster = old.roster(self.records.overrides());
         let new_roster = self.state.config().roster(self.records.overrides());
         self.reloader.compare_shifts(now.wall, old_roster, new_roster, &mut self.effects);
+        let moved = hand_pages::reload_warnings(now.wall, &self.records, old, self.state.config());
+        self.reloader.warn(moved, &mut self.effects);
     }
 
     /// Moves pending alerts to the groups that they have now, and returns those that no integration
@@ -515,15 +521,15 @@ impl Engine {
             .nflog
             .set_known_config(KnownConfig::new(engine.state.config().outline.clone()), false);
         engine.records = view.records.clone();
-        engine.nflog.set_responders(engine.records.responders());
         engine.dispatcher.start(view.at.wall, &engine.state);
         engine
     }
 
     /// Stops the monitoring of heartbeats for good, in a simulation that gets no beats. Their
-    /// alerts then change only through posts, like any other.
+    /// alerts then change only through posts, like any other. So do those of pages by hand.
     pub(crate) fn disable_heartbeats(&mut self) {
         self.on_call.disable_heartbeats();
+        self.on_call.disable_pages();
     }
 
     /// Lets a fork ignore the ends of the silences that match no alert of its groups. Each end
@@ -635,7 +641,6 @@ impl Engine {
         self.nflog.set_known_config(KnownConfig::new(self.state.config().outline.clone()), false);
         let mut entries = restart.saved.nflog.clone();
         self.records = OnCallStore::extract(&mut entries, self.settings.data_retention);
-        self.nflog.set_responders(self.records.responders());
         self.nflog.restore(entries, false);
         self.continue_groups(now, &process.timers, alerts);
     }

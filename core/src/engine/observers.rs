@@ -38,6 +38,7 @@ use campana_model::{
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
     nflog::{self, KeyKind, SkipReason},
+    on_call::{record::Id, store::Changed},
     silence::Silence,
 };
 use campana_snapshot::{
@@ -148,8 +149,24 @@ impl Observers {
     }
 
     /// Loads the health of receivers from the last run.
-    pub(super) fn restore_health(&mut self, saved: Vec<health::StoredHealth>) {
+    pub(super) fn restore_health(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        saved: Vec<health::StoredHealth>,
+    ) {
+        if !cx.records.hand_pages().is_empty() {
+            self.track_health(cx);
+        }
         self.health.restore(saved);
+    }
+
+    /// Tracks the health of the receivers that are in use now.
+    fn track_health(&mut self, cx: &ObserverContext<'_>) {
+        let slots = cx.config.receivers_in_use(cx.records).flat_map(|receiver| {
+            receiver.integrations.iter().map(|integration| slot(&receiver.name, integration))
+        });
+        let exists = |key: &str| cx.groups.has_key(key) || KeyKind::of(key) == KeyKind::Digest;
+        self.health.configure(slots, exists);
     }
 
     pub(super) fn recorder(&self) -> Option<&Recorder> {
@@ -639,17 +656,12 @@ impl Observers {
                 self.health.set_refused(&slot_of(key), Arc::clone(pages));
                 None
             }
-            Observation::Configured(config) => {
-                let used = config.receivers.iter().filter(|receiver| receiver.used);
-                let slots = used.flat_map(|receiver| {
-                    receiver
-                        .integrations
-                        .iter()
-                        .map(|integration| slot(&receiver.name, integration))
-                });
-                let exists =
-                    |key: &str| cx.groups.has_key(key) || KeyKind::of(key) == KeyKind::Digest;
-                self.health.configure(slots, exists);
+            Observation::Configured(_)
+            | Observation::RecordChanged {
+                changed: Changed { id: Id::HandPage(_), old: None, .. },
+                ..
+            } => {
+                self.track_health(cx);
                 None
             }
             _ => None,

@@ -23,7 +23,7 @@ pub(super) enum TimerStage {
     Regrouping,
     /// The ends of silences, and a batch of an incremental task.
     Tasks,
-    /// Garbage collection, checkpoints and heartbeats.
+    /// Garbage collection, checkpoints, heartbeats and pages by hand.
     Rounds,
     Flushes,
     Escalations,

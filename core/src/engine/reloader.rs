@@ -60,7 +60,7 @@ pub(super) struct Reloader {
     /// The calls that wait for the report of a dry run, by job. These jobs do not block reloads.
     dry_runs: BTreeMap<WorkId, Vec<CallId>>,
     /// The lines about schedules for the response to the reload in progress.
-    schedule_warnings: Vec<String>,
+    on_call_warnings: Vec<String>,
 }
 
 #[derive(Debug, Default)]
@@ -398,11 +398,19 @@ impl Reloader {
         new: Roster<'_>,
         fx: &mut Effects,
     ) {
-        self.schedule_warnings = old.describe_changes(new, now);
-        for warning in self.schedule_warnings.iter().cloned() {
+        self.on_call_warnings = old.describe_changes(new, now);
+        for warning in self.on_call_warnings.iter().cloned() {
             fx.log(Event::ConfigurationWarning { warning });
         }
-        self.schedule_warnings.extend(new.warnings(now));
+        self.on_call_warnings.extend(new.warnings(now));
+    }
+
+    /// Logs further warnings about the effects of a reload, and keeps them for its response.
+    pub(super) fn warn(&mut self, warnings: Vec<String>, fx: &mut Effects) {
+        for warning in warnings {
+            fx.log(Event::ConfigurationWarning { warning: warning.clone() });
+            self.on_call_warnings.push(warning);
+        }
     }
 
     /// Replies to the callers of the finished reload, and starts the next one. A failed reload
@@ -418,7 +426,7 @@ impl Reloader {
             Err(err) if self.is_dry_run => Err(RequestError::DryRun(err)),
             Err(err) => Err(RequestError::Reload(err)),
             Ok(()) => {
-                let mut lines = core::mem::take(&mut self.schedule_warnings);
+                let mut lines = core::mem::take(&mut self.on_call_warnings);
                 // The configuration is valid, but prevents some notifications.
                 if !config.untold.is_empty() {
                     let file = settings.config_file.as_deref().unwrap_or_default();

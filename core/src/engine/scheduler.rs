@@ -49,6 +49,11 @@ impl Scheduler {
         !self.tasks.is_empty()
     }
 
+    /// Returns whether a part of a peer's state has yet to be merged.
+    pub(super) fn is_merging(&self) -> bool {
+        self.tasks.iter().any(|task| matches!(task, Task::Merge { .. }))
+    }
+
     /// Queues a task.
     pub(super) fn push(&mut self, mut task: Task) {
         // Silences that expire in quick succession share one scan.

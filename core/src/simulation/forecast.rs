@@ -284,10 +284,8 @@ impl<'a> Subject<'a> {
         let routes = members.filter_map(|id| Some(view.routes(*id, view.alerts.get(id.0)?)));
         let mut ids = BTreeSet::from_iter(self.groups.iter().map(|it| it.route));
         routes.for_each(|it| ids.extend(it.iter()));
-        let responders =
-            Vec::from_iter(self.groups.iter().flat_map(|group| view.responders(group)));
         let routes = ids.into_iter().map(|id| view.config.tree.route(id));
-        let config = view.config.excerpt(routes, &responders);
+        let config = view.config.excerpt(routes);
         let config = with_logging_integrations(config);
         let mut node = Engine::fork(&part, Arc::new(settings), Arc::new(config));
         node.adopt_pending(view);

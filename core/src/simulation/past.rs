@@ -464,7 +464,7 @@ receivers: [{{name: a, webhook_configs: [{{url: 'http://h/'}}, {{url: 'http://h/
 
     fn post(run: &mut Run<SlowReceivers>, labels: &Labels, ends: Timestamp) {
         let mut batch = AlertBatch::new();
-        batch.push_labels(labels, &Labels::empty(), "", (None, Some(Stamp::utc(ends))));
+        batch.push_raised(labels, &Labels::empty(), "", (None, Some(Stamp::utc(ends))));
         run.input(Input::request(CallId(1), Request::PostAlerts(batch)));
     }
 

@@ -259,7 +259,7 @@ receivers:
             let mut batch = AlertBatch::new();
             let labels = Labels::from_pairs([("alertname", alert), ("team", team)]);
             let ends = Stamp::utc(Timestamp::from_parts(ends, 0));
-            batch.push_labels(&labels, &Labels::empty(), "", (None, Some(ends)));
+            batch.push_raised(&labels, &Labels::empty(), "", (None, Some(ends)));
             Input::request(CallId(1), Request::PostAlerts(batch))
         };
         let at = Duration::from_secs;

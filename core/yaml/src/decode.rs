@@ -448,7 +448,7 @@ pub fn closest<'a>(name: &str, words: &[&'a str]) -> Option<&'a str> {
 }
 
 /// Returns the Levenshtein distance between two words, capped at 9.
-fn distance(a: &str, b: &str) -> usize {
+pub fn distance(a: &str, b: &str) -> usize {
     if a.len().abs_diff(b.len()) > 8 {
         return 9;
     }

@@ -45,6 +45,9 @@ pub enum ScopeError {
         /// The alert that is outside the actor's scopes and has not paged the actor.
         alert: String,
     },
+    /// The actor may only page, and the page is somebody else's.
+    #[error("only its author, or a user with the permission acknowledge, may resolve this page")]
+    OthersPage,
     /// The actor may only override other schedules.
     #[error("{actor} may not override the schedule {schedule}, only {allowed}")]
     OtherSchedule {

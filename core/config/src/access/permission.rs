@@ -29,16 +29,19 @@ pub enum Permission {
     Override,
     /// Reporting to heartbeats.
     Beat,
+    /// Paging a receiver by hand, and resolving one's own pages.
+    Page,
 }
 
 impl Permission {
     /// The permissions that a configuration can name.
-    pub const NAMED: [Self; 10] = [
+    pub const NAMED: [Self; 11] = [
         Self::Health,
         Self::Metrics,
         Self::Read,
         Self::Post,
         Self::Beat,
+        Self::Page,
         Self::Acknowledge,
         Self::Silence,
         Self::Override,
@@ -71,6 +74,7 @@ impl Permission {
             Self::Read => ("read", "view alerts, silences and the status"),
             Self::Post => ("post", "post alerts"),
             Self::Beat => ("beat", "report to heartbeats"),
+            Self::Page => ("page", "page a receiver by hand"),
             Self::Acknowledge => ("acknowledge", "acknowledge alerts"),
             Self::Silence => ("silence", "create, edit or expire silences"),
             Self::Override => ("override", "create or end overrides of schedules"),

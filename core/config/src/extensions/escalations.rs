@@ -6,7 +6,7 @@ use core::time::Duration;
 use campana_base::time::duration::format_prometheus;
 use campana_client::schema::{Context, keys, read_duration};
 use campana_labels::Matchers;
-use campana_model::on_call::{Escalation, EscalationStep};
+use campana_model::on_call::{Escalation, EscalationStep, Per};
 use campana_yaml::{Abort, Cursor, decode::SourceLocation};
 
 use super::text::location;
@@ -41,7 +41,7 @@ keys! {
         Repeat = "repeat": "duration" => or_derived("never"),
         /// Whether each alert has its own escalation timer, or one timer runs for as long as the
         /// group has any unattended alert.
-        Per = "per": "string" => or("alert").one_of(&["alert", "group"]),
+        Per = "per": "string" => or_derived("as alert, but a replacement takes over the timer").one_of(&["alert", "group"]),
         /// Whether the escalation, or one of its steps, is skipped with a warning while its
         /// receiver does not exist. Otherwise that is an error.
         Optional = "optional": "boolean" => or(false),
@@ -57,7 +57,7 @@ pub(super) fn read(
     let mut all = Vec::new();
     at.items(|_, at| {
         let (mut receiver, mut matchers, mut steps) = (None, Vec::new(), Vec::new());
-        let (mut repeat, mut is_per_group, mut is_optional) = (None, false, false);
+        let (mut repeat, mut per, mut is_optional) = (None, Per::default(), false);
         let mut step_names = Vec::new();
         let before = at.complaints();
         at.section(|key: EscalationKey, at| {
@@ -65,7 +65,7 @@ pub(super) fn read(
                 EscalationKey::Receiver => receiver = read_name(&at),
                 EscalationKey::Optional => is_optional = at.boolean().unwrap_or_default(),
                 EscalationKey::Repeat => repeat = read_duration(&at)?,
-                EscalationKey::Per => is_per_group = read_per(&at)?,
+                EscalationKey::Per => per = read_per(&at)?,
                 EscalationKey::Matchers => add_matchers(&mut matchers, &at, context)?,
                 EscalationKey::Steps => {
                     _ = at.items(|_, at| add_step(&at, &mut steps, &mut step_names))?
@@ -88,7 +88,7 @@ pub(super) fn read(
                     steps.push(EscalationStep { after, receiver: receiver.clone() });
                 }
                 let matchers = Matchers::sorted(matchers);
-                all.push(Escalation { receiver, matchers, steps, repeat, is_per_group });
+                all.push(Escalation { receiver, matchers, steps, repeat, per });
             }
         }
         Ok(())
@@ -96,11 +96,11 @@ pub(super) fn read(
     Ok(all)
 }
 
-/// Returns whether the count is per group.
-fn read_per(at: &Cursor<'_>) -> Result<bool, Abort> {
+fn read_per(at: &Cursor<'_>) -> Result<Per, Abort> {
     match at.text() {
-        None | Some("alert") => Ok(false),
-        Some("group") => Ok(true),
+        None => Ok(Per::default()),
+        Some("alert") => Ok(Per::Alert),
+        Some("group") => Ok(Per::Group),
         Some(it) => Err(at.fail(format!("unknown per {it:?}; write alert or group"))),
     }
 }

@@ -130,6 +130,15 @@ pub(crate) fn keys_of<'a>(
     receiver.into_iter().flat_map(move |receiver| receiver.log_keys(group_key.clone()))
 }
 
+/// Returns those `routes` of an alert by which the receiver of `key` can be notified of it.
+pub(crate) fn routes_to<'a>(
+    config: &Config,
+    routes: impl Iterator<Item = &'a Route>,
+    key: &Key,
+) -> Vec<&'a Route> {
+    routes.filter(|route| config.recipients([*route]).can_notify(&key.receiver)).collect()
+}
+
 /// Returns whether two keys are for the same integration of the same receiver.
 pub(crate) fn is_same_integration(one: &Key, other: &Key) -> bool {
     (&one.receiver, &one.integration, one.index)
@@ -148,30 +157,8 @@ impl NotificationLog {
             return Vec::new();
         }
         let routes = entry.routes.iter().map(|&route| state.config.tree.route(route));
-        let own = self.routes_to(state, (entry.nflog_hash, &entry.alert.labels), routes, key);
+        let own = routes_to(state.config, routes, key);
         own.iter().map(|route| Key { group_key: group_key(route, entry), ..key.clone() }).collect()
-    }
-
-    /// Returns the routes by which the receiver of `key` can be notified of an alert that has these
-    /// `routes`. A responder keeps the group of `key` for as long as the alert has that group.
-    pub(crate) fn routes_to<'a>(
-        &self,
-        state: &StateRef<'a>,
-        (hash, labels): (u64, &Labels),
-        mut routes: impl Iterator<Item = &'a Route> + Clone,
-        key: &Key,
-    ) -> Vec<&'a Route> {
-        let config = state.config;
-        let is_own = |route: &&Route| config.recipients([*route]).can_notify(&key.receiver);
-        let mut own = Vec::from_iter(routes.clone().filter(is_own));
-        if self.responders.can_notify(&config.extensions().schedules, [hash], &key.receiver) {
-            let kept = routes.find(|route| group_key_of(route, labels) == key.group_key);
-            let added = kept.unwrap_or_else(|| config.responder_route(labels, state.now.wall));
-            if own.iter().all(|route| route.id != added.id) {
-                own.push(added);
-            }
-        }
-        own
     }
 
     /// Returns the receivers that have an entry or pending alerts in a group and that `select`
@@ -200,8 +187,7 @@ impl NotificationLog {
         })
     }
 
-    /// Returns the receivers that the steps of `source` name, and the channels and responders that
-    /// a group used.
+    /// Returns the receivers that the steps of `source` name, and the channels that a group used.
     #[inline]
     fn step_receivers<'a>(
         &self,
@@ -215,7 +201,6 @@ impl NotificationLog {
             .named(source)
             .iter()
             .chain(self.used_channels(config, source, group_key))
-            .chain(self.used_responders(config, source, group_key))
     }
 
     /// Returns the keys under which a group is notified, including those of its escalation steps,
@@ -374,9 +359,7 @@ impl NotificationLog {
         let mut left: BTreeMap<&str, ByReceiver<'_>> = BTreeMap::new();
         for (key, entry) in groups.without_group(&self.entries) {
             let mut sources = returning.get(&key.group_key).into_iter().flat_map(BTreeMap::keys);
-            let is_own = |source: &&str| {
-                steps.can_notify(source, &key.receiver) || self.is_responder(config, key)
-            };
+            let is_own = |source: &&str| steps.can_notify(source, &key.receiver);
             if !sources.any(is_own)
                 && let Some(labels) = group_key::labels(&key.group_key)
             {
@@ -400,18 +383,7 @@ impl NotificationLog {
             let channels = on_call.flat_map(|steps| {
                 own.keys().copied().filter(|name| steps.selectable(name).is_some())
             });
-            let schedules = &config.extensions().schedules;
-            let responders = if self.responders.is_empty() {
-                Vec::new()
-            } else {
-                self.responders.receivers(hashes())
-            };
-            let added = responders.iter().flat_map(|responder| {
-                own.keys().copied().filter(|name| schedules.leads_to(responder, name))
-            });
-            for (from, entry) in
-                named.chain(channels).chain(added).filter_map(|name| own.get(name)).flatten()
-            {
+            for (from, entry) in named.chain(channels).filter_map(|name| own.get(name)).flatten() {
                 if hashes().iter().any(|&hash| entry.is_open(hash) || has(&entry.resolved, hash)) {
                     copies.push((
                         Key { group_key: group_key.clone(), ..(*from).clone() },

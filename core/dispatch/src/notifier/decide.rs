@@ -430,13 +430,12 @@ impl Notifier {
             None if self.fallbacks.is_off_duty(cx, key) => None,
             Some(_) | None => return,
         };
-        let responders = cx.log.responders_of(key);
         let mut inherited = BTreeMap::<Key, Vec<u64>>::new();
         for copy in plan.notification.alerts.iter().filter(|copy| has(&draft.pending, copy.hash)) {
             let firing = &Firing::of_copy(cx, copy);
             let page = HeldPage { key, firing, is_over: true };
             let heirs = match route {
-                Some(route) => page.heirs_by_handoff(cx, route, &responders, since),
+                Some(route) => page.heirs_by_handoff(cx, route, since),
                 None => self.fallbacks.heirs(cx, key),
             };
             match page.bequeath(cx, heirs, &[]) {

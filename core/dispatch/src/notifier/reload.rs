@@ -104,8 +104,8 @@ impl Notifier {
         let Some(group_id) = self.open[id].group else { return };
         let Some(group) = cx.state.groups.get(group_id) else { return };
         // The reload may have given the ID of a removed group to another one.
-        let is_same_group = group.labels == plan.notification.group_labels
-            && cx.can_notify(group_id, group, &old.receiver);
+        let is_same_group =
+            group.labels == plan.notification.group_labels && cx.can_notify(group, &old.receiver);
         let new = Key { group_key: group.key.clone(), ..old.clone() };
         if !is_same_group || self.open.is_open(&new) {
             return;

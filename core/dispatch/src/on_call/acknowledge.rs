@@ -15,17 +15,20 @@ use campana_model::{
     silence::NotFound,
 };
 
-use crate::state::State;
+use crate::context::Context;
 
-/// Acknowledges the matching alerts that fire now.
+/// Acknowledges the matching alerts that fire now, under a given ID. Without naming a page, only a
+/// person whom it has reached answers it.
 pub fn create(
-    now: Timestamp,
+    cx: &mut Context<'_>,
+    id: Arc<str>,
     draft: &AcknowledgementDraft,
-    state: &mut State,
-    records: &mut OnCallStore,
 ) -> Result<Acknowledgement, AcknowledgementError> {
-    let id = draft.submission.as_ref().map_or_else(|| state.next_id(), |form| form.id.clone());
-    store(now, id, draft, state.alerts().iter().map(|(_, entry)| entry), state.config(), records)
+    let (config, now) = (cx.state.config, cx.state.now.wall);
+    let pages = cx.log.pages(config);
+    let alerts = cx.state.alerts.iter().map(|(_, entry)| entry);
+    let covered = alerts.filter(|entry| pages.is_answered_by(draft, entry, now));
+    store(now, id, draft, covered, config, cx.records)
 }
 
 /// Acknowledges those of `alerts` that match and fire now, under a given ID.

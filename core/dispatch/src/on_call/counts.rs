@@ -1,7 +1,6 @@
-//! Starts, stops, moves and shares the counts of escalations.
+//! Starts, stops and moves the counts of escalations.
 
-use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
-use core::time::Duration;
+use alloc::{sync::Arc, vec::Vec};
 
 use campana_base::time::Timestamp;
 use campana_config::Config;
@@ -11,11 +10,7 @@ use campana_model::{
         firing::{Cause, End, POST_SPREAD, Status, earliest_start},
     },
     nflog::Notified,
-    on_call::{
-        Escalation, OnCallStore,
-        escalation::{Count, GroupStart, MovedStart},
-        record::ON_CALL_RETENTION,
-    },
+    on_call::{OnCallStore, escalation::Count, record::ON_CALL_RETENTION},
 };
 
 use crate::{
@@ -259,87 +254,5 @@ fn follow_rename(state: &StateRef<'_>, records: &mut OnCallStore, alert: &alert:
     }
     for (receiver, count) in &orphans {
         records.write_count(now, receiver, hash, count.muted(now));
-    }
-}
-
-/// The count of an alert that nobody has reacted to.
-struct Unattended {
-    hash: u64,
-    count: Count,
-    /// The alert's own start, as opposed to one that it has taken from its group.
-    own: Timestamp,
-    /// By how much manual escalations have moved the alert ahead since that start.
-    lead: Duration,
-    fires: bool,
-}
-
-impl Unattended {
-    /// Returns the furthest of the alert's own and inherited manual escalations.
-    fn moved(&self) -> Option<MovedStart> {
-        let own = MovedStart { to: self.count.group_start(self.own) - self.lead, alert: self.hash };
-        let own = (!self.lead.is_zero()).then_some(own);
-        own.into_iter().chain(self.count.inherited(self.own)).min()
-    }
-
-    /// Returns the alert's count with the start and the manual escalation of its group, if either
-    /// is further ahead than its own.
-    fn take_over(&self, since: Timestamp, moved: Option<MovedStart>) -> Option<Count> {
-        let Self { count, own, lead, .. } = *self;
-        // The lead was measured from the alert's old start, and must not add to the group's start.
-        let since = count.group_start(own).min(since + lead);
-        let moved = moved.filter(|new| self.moved().is_none_or(|old| new.to < old.to));
-        (since < count.group_start(own) || moved.is_some()).then(|| {
-            let moved = moved.or(count.inherited(own));
-            // The new count must win a merge with the one that it replaces.
-            let own = count.group.map_or(own, |group| group.own.max(own));
-            Count { group: Some(GroupStart { since, own, moved }), ..count }
-        })
-    }
-}
-
-/// Gives the unattended alerts of a group the earliest start and the furthest manual escalation
-/// among those that match the same escalations with `per: group`. An alert that has ended since the
-/// last flush still passes them on.
-pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, flush: &Flush<'_>) {
-    let now = state.now.wall;
-    let source = &flush.route.receiver;
-    let schedule = state.config.step_schedule(records, now);
-    let steps = &state.config.extensions().steps;
-    // The escalations of a receiver are in one list, so their addresses have the order of the file.
-    let mut sets = BTreeMap::<Vec<*const Escalation>, Vec<Unattended>>::new();
-    for entry in flush.alerts.iter().map(|id| state.alert(*id)) {
-        let alert = &entry.alert;
-        let hash = entry.nflog_hash;
-        let Some(count) = records.count(source, hash) else { continue };
-        let (since, ended_at) = match (count.since, count.ended_since.zip(count.end)) {
-            (Some(since), _) => (since, alert.is_resolved(now).then_some(alert.ends_at.at)),
-            (None, Some((since, end))) if alert.is_resolved(now) => (since, Some(end.at)),
-            (None, _) => continue,
-        };
-        let own = schedule.start(hash, since);
-        let is_unattended = match ended_at {
-            None => own <= now,
-            Some(at) => own < at && flush.tick <= at + flush.route.group_interval + POST_SPREAD,
-        };
-        let shared =
-            steps.matching(source, &alert.labels).filter(|escalation| escalation.is_per_group);
-        let matches = Vec::from_iter(shared.map(core::ptr::from_ref));
-        if is_unattended && !matches.is_empty() {
-            let lead = records.manual_escalations().lead(hash, count, own..=Timestamp::MAX);
-            let fires = ended_at.is_none();
-            sets.entry(matches).or_default().push(Unattended { hash, count, own, lead, fires });
-        }
-    }
-    for set in sets.into_values() {
-        let since = set
-            .iter()
-            .map(|unattended| unattended.count.group_start(unattended.own))
-            .fold(now, Ord::min);
-        let moved = set.iter().filter_map(Unattended::moved).min();
-        for unattended in set.iter().filter(|unattended| unattended.fires) {
-            if let Some(count) = unattended.take_over(since, moved) {
-                records.write_count(now, source, unattended.hash, count);
-            }
-        }
     }
 }

@@ -4,21 +4,21 @@ use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::iter;
 
 use campana_base::id::{AlertId, GroupId};
-use campana_config::Config;
 use campana_model::{
     alert::firing::{Evidence, POST_SPREAD},
     nflog::hashes::sorted,
     on_call::{
-        Acknowledgement, AcknowledgementError, EscalatedStep, EscalationDraft, EscalationError,
-        ManualEscalation,
+        Acknowledgement, AcknowledgementDraft, AcknowledgementError, EscalatedStep,
+        EscalationError, ManualEscalation,
         acknowledgement::ACKNOWLEDGED_ALERTS_MAX,
         manual::{MANUAL_ESCALATIONS_MAX, Move},
-        responder::RESPONDERS_MAX,
     },
-    route::Route,
 };
 
-use super::{acknowledge, evidence};
+use super::{
+    acknowledge, evidence,
+    hand_pages::{self, Copied},
+};
 use crate::{context::Context, dispatcher, state::Hold};
 
 /// A manual escalation and its effects.
@@ -40,24 +40,6 @@ struct Unmuted {
 impl Unmuted {
     /// Returns an alert's groups in which it is not muted, each with its receiver that has steps.
     fn sources<'c>(&mut self, cx: &mut Context<'c>, id: AlertId) -> Vec<(&'c Arc<str>, GroupId)> {
-        let extensions = cx.state.config.extensions();
-        self.groups(cx, id, |route| extensions.escalates(&route.receiver))
-    }
-
-    /// Returns whether an alert is unmuted in the group that notifies its responders.
-    fn reaches_responders(&mut self, cx: &mut Context<'_>, id: AlertId) -> bool {
-        let labels = &cx.state.alert(id).alert.labels;
-        let own = cx.state.config.responder_route(labels, cx.state.now.wall).id;
-        !self.groups(cx, id, |route| route.id == own).is_empty()
-    }
-
-    /// Returns an alert's groups on the wanted routes in which it is not muted, with the receivers.
-    fn groups<'c>(
-        &mut self,
-        cx: &mut Context<'c>,
-        id: AlertId,
-        is_wanted: impl Fn(&Route) -> bool,
-    ) -> Vec<(&'c Arc<str>, GroupId)> {
         let config = cx.state.config;
         let now = cx.state.now.wall;
         let entry = cx.state.alert(id);
@@ -70,7 +52,7 @@ impl Unmuted {
         for route in routes.iter().map(|route| config.tree.route(*route)) {
             let Some(group) = cx.state.groups.find(route, &labels) else { continue };
             let preview = || dispatcher::preview(&mut cx.state, cx.log, config, group, now).alerts;
-            if is_wanted(route)
+            if config.extensions().escalates(&route.receiver)
                 && self.by_group.entry(group).or_insert_with(preview).binary_search(&id).is_ok()
             {
                 sources.push((&route.receiver, group));
@@ -80,30 +62,42 @@ impl Unmuted {
     }
 }
 
-/// Pages the draft's receiver for the unmuted matching alerts, or else makes their next step due,
-/// and ends their acknowledgements. The other alerts stay as they are.
+/// Returns the alerts that a draft selects, ascending.
+fn select(cx: &Context<'_>, draft: &AcknowledgementDraft) -> Result<Vec<AlertId>, EscalationError> {
+    draft.check_texts()?;
+    let selected =
+        cx.state.alerts.iter().filter(|(_, entry)| draft.selects(entry, cx.state.now.wall));
+    let selected = Vec::from_iter(selected.map(|(id, _)| id));
+    if selected.len() > ACKNOWLEDGED_ALERTS_MAX {
+        return Err(AcknowledgementError::TooManyAlerts(selected.len()).into());
+    }
+    Ok(selected)
+}
+
+/// Pages a receiver with copies of the unmuted matching alerts, which stay as they are.
+pub fn page(
+    cx: &mut Context<'_>,
+    uuid: &str,
+    draft: &AcknowledgementDraft,
+    receiver: &Arc<str>,
+) -> Result<Copied, EscalationError> {
+    let selected = select(cx, draft)?;
+    hand_pages::copy(cx, uuid, (draft, receiver), selected)
+}
+
+/// Makes the next step of the unmuted matching alerts due, and ends their acknowledgements. The
+/// other alerts stay as they are.
 pub fn create(
     cx: &mut Context<'_>,
     id: Arc<str>,
-    EscalationDraft { selection: draft, receiver }: &EscalationDraft,
+    draft: &AcknowledgementDraft,
 ) -> Result<Created, EscalationError> {
-    draft.check_texts()?;
+    let selected = select(cx, draft)?;
     if cx.records.manual_escalations().len() >= MANUAL_ESCALATIONS_MAX {
         return Err(EscalationError::TooMany);
     }
     let now = cx.state.now.wall;
     let config = cx.state.config;
-    let selected = cx.state.alerts.iter().filter(|(_, entry)| draft.selects(entry, now));
-    let selected = Vec::from_iter(selected.map(|(id, _)| id));
-    if selected.len() > ACKNOWLEDGED_ALERTS_MAX {
-        return Err(AcknowledgementError::TooManyAlerts(selected.len()).into());
-    }
-    if let Some(receiver) = receiver {
-        check_receiver(config, receiver)?;
-        if cx.records.responders().len() + selected.len() > RESPONDERS_MAX {
-            return Err(EscalationError::TooManyResponders);
-        }
-    }
     let mut unmuted = Unmuted::default();
     let mut moves = Vec::new();
     let mut steps = Vec::new();
@@ -119,14 +113,7 @@ pub fn create(
             obstacle = Some(EscalationError::Outdated);
             continue;
         }
-        let next = match receiver {
-            None => next_step(cx, &mut unmuted, id, &draft.created_by),
-            Some(receiver) if unmuted.reaches_responders(cx, id) => {
-                Ok(([receiver.clone()].into(), Move::default()))
-            }
-            Some(_) => Err(EscalationError::Muted),
-        };
-        match next {
+        match next_step(cx, &mut unmuted, id, &draft.created_by) {
             Ok((receivers, moved)) => {
                 moves.push((hash, moved));
                 steps.extend(receivers.into_iter().map(|receiver| EscalatedStep {
@@ -154,7 +141,7 @@ pub fn create(
         created_by: draft.created_by.clone(),
         comment: draft.comment.clone(),
         at: now,
-        receiver: receiver.clone(),
+        receiver: None,
         moves: sorted(moves),
     });
     // The escalation is written before the acknowledgements end: a peer that has only the end of an
@@ -168,15 +155,6 @@ pub fn create(
         evidence::apply(cx.records, now, hash, Evidence::Escalated);
     }
     Ok(Created { record, steps, ended })
-}
-
-fn check_receiver(config: &Config, name: &Arc<str>) -> Result<(), EscalationError> {
-    let receiver =
-        config.receiver(name).ok_or_else(|| EscalationError::UnknownReceiver(name.clone()))?;
-    if receiver.integrations.is_empty() && config.extensions().schedules.target(name).is_none() {
-        return Err(EscalationError::EmptyReceiver(name.clone()));
-    }
-    Ok(())
 }
 
 /// Returns the receivers of an alert's next step for an `author`, and the move that makes it due.
@@ -223,20 +201,13 @@ fn end_acknowledgements(cx: &mut Context<'_>, hashes: &[u64]) -> Vec<Acknowledge
     ended
 }
 
-/// Adds the responders of a new manual escalation, or starts the counts of those of its alerts that
-/// wait for their first flush.
+/// Starts the counts of those alerts of a new manual escalation that wait for their first flush.
 ///
-/// A replay calls this too, because history lacks these effects. A record that it meets more than
+/// A replay calls this too, because history lacks this effect. A record that it meets more than
 /// `POST_SPREAD` after its creation is not new, and starts nothing.
 pub fn start(cx: &mut Context<'_>, escalation: &ManualEscalation) {
     let now = cx.state.now.wall;
-    if now > escalation.at + POST_SPREAD {
-        return;
-    }
-    if let Some(receiver) = &escalation.receiver {
-        for (hash, _) in &escalation.moves {
-            cx.records.add_responder(escalation.at, *hash, receiver);
-        }
+    if now > escalation.at + POST_SPREAD || escalation.receiver.is_some() {
         return;
     }
     let is_escalated =

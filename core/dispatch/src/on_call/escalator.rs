@@ -7,7 +7,7 @@
 //! group for its next step.
 //!
 //! A step to an `on_call` receiver is also for the channel that it selects now. If the route's own
-//! receiver is one, its person gets a step without a delay. So does a responder.
+//! receiver is one, its person gets a step without a delay.
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::{mem::take, time::Duration};
@@ -24,16 +24,18 @@ use campana_model::{
         Key, Notified,
         hashes::{has, sorted},
     },
-    on_call::{OnCallStore, escalation::is_delivered},
+    on_call::{OnCallStore, Per, escalation::is_delivered},
     route::Route,
 };
 
 use super::{
     counts::{
-        end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, share_in_group,
-        update_count, was_stopped_late,
+        end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, update_count,
+        was_stopped_late,
     },
+    replacements::Replacements,
     time_intervals,
+    unattended::share_in_group,
 };
 use crate::{
     context::Context,
@@ -53,6 +55,7 @@ pub(super) struct Escalator {
     /// When groups are to be checked, because steps may have moved.
     recheck_at: Option<Instant>,
     rechecked: Rechecked,
+    replacements: Replacements,
 }
 
 /// The groups whose steps may have moved.
@@ -113,6 +116,11 @@ impl Escalator {
         Some(Deadline { at, reason: Reason::Group })
     }
 
+    /// Forgets the timers that no replacement can take over any more.
+    pub(super) fn sweep(&mut self, now: Timestamp) {
+        self.replacements.sweep(now);
+    }
+
     /// Checks all groups at the next timeout.
     pub(super) fn recheck(&mut self, now: Instant) {
         self.recheck_at = Some(now);
@@ -128,11 +136,7 @@ impl Escalator {
     }
 
     /// Takes the next group that may have a step due.
-    pub(super) fn pop_due(
-        &mut self,
-        state: &mut StateRef<'_>,
-        records: &OnCallStore,
-    ) -> Option<GroupId> {
+    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>) -> Option<GroupId> {
         let now = state.now.instant;
         // The start delay applies to steps as it does to flushes.
         if now < state.groups.start_at() {
@@ -144,19 +148,19 @@ impl Escalator {
             return None;
         }
         if self.recheck_at.take_if(|at| *at <= now).is_some() {
-            self.wake_rechecked(state, records);
+            self.wake_rechecked(state);
         }
         // A reload may have removed a group, or given its ID to another.
         let mut due = core::iter::from_fn(|| self.timers.pop_due(now)).map(|(_, id)| id);
-        due.find(|id| escalates(state, records, *id))
+        due.find(|id| escalates(state, *id))
     }
 
     /// Makes the timers of the groups due whose steps may have moved.
-    fn wake_rechecked(&mut self, state: &mut StateRef<'_>, records: &OnCallStore) {
+    fn wake_rechecked(&mut self, state: &mut StateRef<'_>) {
         let now = state.now.instant;
         let config = state.config;
         let Rechecked::Alerts(moved) = take(&mut self.rechecked) else {
-            for (id, _) in state.groups.iter().filter(|(id, _)| escalates(state, records, *id)) {
+            for (id, _) in state.groups.iter().filter(|(id, _)| escalates(state, *id)) {
                 self.timers.set(id, now);
             }
             return;
@@ -165,7 +169,7 @@ impl Escalator {
         for (_, alert) in state.alerts.iter().filter(|(_, alert)| moved.contains(&alert.nflog_hash))
         {
             let routes = alert.routes.iter().map(|route| config.tree.route(*route));
-            let routes = routes.filter(|route| may_have_steps(config, records, route, alert));
+            let routes = routes.filter(|route| config.extensions().escalates(&route.receiver));
             groups.extend(routes.filter_map(|route| state.groups.find(route, &alert.alert.labels)));
         }
         for id in groups {
@@ -191,7 +195,7 @@ impl Escalator {
         let extensions = config.extensions();
         let is_on_call = extensions.schedules.target(source).is_some();
         let evaluation = Evaluation { config, group: id, group_key, flush, occasion, is_on_call };
-        for hash in evaluation.update_counts(cx) {
+        for hash in evaluation.update_counts(cx, &mut self.replacements) {
             self.recheck_soon(cx.state.now.instant, hash);
         }
 
@@ -200,16 +204,9 @@ impl Escalator {
             Occasion::Flush => extensions.steps.named(source),
             Occasion::Timer => &steps.overdue,
         };
-        let responders = cx.responders(id);
         let mut channels = Vec::new();
-        if !responders.is_empty() && occasion == Occasion::Flush {
-            evaluation.renew_responders(cx);
-            let earlier = cx.log.used_responders(config, source, group_key);
-            channels.extend(responders.iter().chain(earlier).filter(|it| *it != source).cloned());
-        }
         if !extensions.schedules.is_empty() {
-            let next_handoff =
-                add_channels(cx, group_key, flush, occasion, &responders, &mut channels);
+            let next_handoff = add_channels(cx, group_key, flush, occasion, &mut channels);
             steps.next_at = earliest(steps.next_at, next_handoff);
         }
         channels.sort_unstable();
@@ -274,17 +271,12 @@ impl Escalator {
     }
 
     /// Checks the groups of an alert, except those whose first flush will do so.
-    pub(super) fn check_groups(
-        &mut self,
-        state: &mut StateRef<'_>,
-        records: &OnCallStore,
-        id: AlertId,
-    ) {
+    pub(super) fn check_groups(&mut self, state: &mut StateRef<'_>, id: AlertId) {
         let now = state.now;
         let config = state.config;
         let alert = state.alerts.get(id).expect("it was just posted");
         for route in alert.routes.iter().map(|route| config.tree.route(*route)) {
-            if may_have_steps(config, records, route, alert)
+            if config.extensions().escalates(&route.receiver)
                 && let Some(group) = state.groups.find(route, &alert.alert.labels)
                 && state.groups.has_flushed(group)
             {
@@ -303,7 +295,7 @@ impl Escalator {
 impl Evaluation<'_> {
     /// Starts, stops and shares the counts of the group's firing alerts. Returns the alerts whose
     /// count has passed to another route.
-    fn update_counts(&self, cx: &mut Context<'_>) -> Vec<u64> {
+    fn update_counts(&self, cx: &mut Context<'_>, replacements: &mut Replacements) -> Vec<u64> {
         let passed = time_intervals::pass_on_counts(cx, self.group, self.flush.route);
         let state = &cx.state;
         let now = state.now.wall;
@@ -334,19 +326,15 @@ impl Evaluation<'_> {
             update_count(state, cx.records, self.flush, alert, is_muted, start);
         }
         let escalations = self.config.extensions().steps.escalations(source);
-        if escalations.iter().any(|escalation| escalation.is_per_group) {
+        if self.occasion == Occasion::Flush
+            && escalations.iter().any(|escalation| escalation.per != Per::Alert)
+        {
+            replacements.pass_on(state, cx.records, self.flush, self.group_key);
+        }
+        if escalations.iter().any(|escalation| escalation.per == Per::Group) {
             share_in_group(state, cx.records, self.flush);
         }
         passed
-    }
-
-    /// Keeps the records of responders for as long as their alerts fire, muted or not.
-    fn renew_responders(&self, cx: &mut Context<'_>) {
-        let now = cx.state.now.wall;
-        let members = cx.state.members(self.group).iter().map(|member| cx.state.alert(*member));
-        for entry in members.filter(|entry| !entry.alert.is_resolved(now)) {
-            cx.records.renew_responders(now, entry.nflog_hash);
-        }
     }
 
     /// Returns the time of the group's last tick, if it has flushed.
@@ -415,7 +403,7 @@ impl Evaluation<'_> {
         let source = &self.flush.route.receiver;
         let mut steps = Steps::default();
         for alert in firing(&cx.state, self.flush) {
-            for step in cx.steps(source, alert.nflog_hash, &alert.alert) {
+            for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
                 if step.due_at > cx.state.now.wall {
                     steps.next_at = earliest(steps.next_at, Some(step.due_at));
                     continue;
@@ -458,23 +446,11 @@ impl Evaluation<'_> {
     }
 }
 
-/// Returns whether a group exists and can have steps: those of its receiver, or of a responder.
+/// Returns whether a group exists, and its receiver has steps.
 #[inline]
-pub fn escalates(state: &StateRef<'_>, records: &OnCallStore, id: GroupId) -> bool {
+pub fn escalates(state: &StateRef<'_>, id: GroupId) -> bool {
     let Some(group) = state.groups.get(id) else { return false };
     state.config.extensions().escalates(&state.config.tree.route(group.route).receiver)
-        || !state.responders(records.responders(), id).is_empty()
-}
-
-/// Returns whether an alert can have steps on one of its routes.
-fn may_have_steps(
-    config: &Config,
-    records: &OnCallStore,
-    route: &Route,
-    alert: &alert::Entry,
-) -> bool {
-    config.extensions().escalates(&route.receiver)
-        || records.responders().of(alert.nflog_hash).next().is_some()
 }
 
 /// Returns whether a timer is to submit a step. A step whose receipt has failed is left to the next
@@ -516,11 +492,10 @@ fn add_channels(
     group_key: &Arc<str>,
     flush: &Flush<'_>,
     occasion: Occasion,
-    responders: &[Arc<str>],
     channels: &mut Vec<Arc<str>>,
 ) -> Option<Timestamp> {
     let config = cx.state.config;
-    let schedule = cx.schedule().with(responders);
+    let schedule = cx.schedule();
     let source = &flush.route.receiver;
     let roster = schedule.roster();
     let receivers = schedule.on_call_receivers(source);
@@ -559,8 +534,7 @@ pub fn select(
 ) -> Vec<AlertId> {
     let now = cx.state.now.wall;
     let config = cx.state.config;
-    let responders = cx.responders(id);
-    let schedule = cx.schedule().with(&responders);
+    let schedule = cx.schedule();
     let Some(group) = cx.state.groups.get(id) else { return Vec::new() };
     let route = config.tree.route(group.route);
     let group_key = group.key.clone();

@@ -26,7 +26,7 @@ pub fn apply(records: &mut OnCallStore, now: Timestamp, hash: u64, evidence: Evi
     update_pages(records, now, hash, evidence, &NOTHING);
 }
 
-/// Applies evidence to the counts, the responders and the unanswered messages of an alert.
+/// Applies evidence to the counts and the unanswered messages of an alert.
 fn update_pages(
     records: &mut OnCallStore,
     now: Timestamp,
@@ -35,9 +35,6 @@ fn update_pages(
     misses: &Range<Timestamp>,
 ) {
     records.update_messages(now, hash, evidence, |_, _, message| !misses.contains(&message.as_of));
-    records.update_responders(now, hash, evidence, |_, responder| {
-        !misses.contains(&responder.added_at)
-    });
     records.update_counts(now, hash, evidence, |_, _, count| {
         !count.since.is_some_and(|at| misses.contains(&at))
     });
@@ -113,7 +110,7 @@ pub(super) fn on_resolved(
     update_pages(records, now, entry.nflog_hash, evidence, &misses);
 }
 
-/// Ends the counts and responders of the resolved alerts in a delivered notification. A retry, or a
+/// Ends the counts of the resolved alerts in a delivered notification. A retry, or a
 /// delivery that waited for this member's turn, can find a resolution that no flush does, and the
 /// receiver takes the next firing for a new one.
 pub fn on_delivered(cx: &mut Context<'_>, plan: &Plan) {
@@ -123,7 +120,6 @@ pub fn on_delivered(cx: &mut Context<'_>, plan: &Plan) {
     for copy in sent.filter(|copy| copy.resolved && copy.alert.updated_at >= resumed_at) {
         if let Some(end) = End::of(&copy.alert, plan.as_of) {
             cx.records.update_counts(now, copy.hash, Evidence::Ended(end), |_, _, _| true);
-            cx.records.update_responders(now, copy.hash, Evidence::Ended(end), |_, _| true);
         }
     }
 }
@@ -181,12 +177,6 @@ pub fn on_entry(
             records.update_messages(at, hash, evidence, |_, _, _| true);
             records
                 .update_counts(at, hash, evidence, |records, source, _| is_first(records, source));
-            records.update_responders(at, hash, evidence, |records, _| {
-                config
-                    .tree
-                    .routes_of(&key.group_key)
-                    .any(|route| is_first(records, &route.receiver))
-            });
         }
     }
 }

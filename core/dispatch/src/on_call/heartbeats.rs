@@ -24,6 +24,7 @@ use campana_model::{
         job_result::{Failure, Outcome},
         record::{Id, ON_CALL_RETENTION, Record},
     },
+    page_label::is_page,
 };
 use campana_storage::history::detail::Detail;
 
@@ -166,6 +167,7 @@ impl HeartbeatMonitor {
         let is_own = |labels: &&Labels| {
             labels.get("alertname") == Some(ALERT_NAME)
                 && labels.get(NAME_LABEL).is_some_and(|name| records.has_heartbeat(name))
+                && !is_page(labels)
         };
         if !records.is_empty() {
             let labels = state.alerts.iter().map(|(_, entry)| &entry.alert.labels);

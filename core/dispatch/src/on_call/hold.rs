@@ -1,11 +1,11 @@
-//! Decides for how long an alert that was posted once keeps firing: until somebody has reacted, or
-//! the last step of the first round is due.
+//! Decides for how long an alert that was posted once keeps firing: until somebody has reacted, or for
+//! an hour after the last step of the first round.
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use campana_base::{id::AlertId, time::Timestamp};
-use campana_model::{alert::Entry, route::Route};
+use campana_model::{alert::Entry, on_call::DueStep, route::Route};
 
 use super::counts::has_ended_at_peer;
 use crate::{
@@ -13,8 +13,9 @@ use crate::{
     state::single_posts::{CHECK_LEAD, Check, SAME_POST_WITHIN, SinglePost, Stage},
 };
 
-/// How long an alert keeps firing once its last step is due, so that the step becomes pending.
-const SUBMISSION_TIME: Duration = Duration::from_secs(2);
+/// How long an alert keeps firing after its last step. Its resolution closes the incident that the
+/// step has opened, and the person needs time to see that.
+const LINGER_TIME: Duration = Duration::from_secs(3600);
 
 /// How often an alert checks whether this member has the state of its peers, and may send steps.
 const READINESS_RECHECK: Duration = Duration::from_secs(1);
@@ -64,16 +65,21 @@ pub fn next_check(
     }
 
     let entry = cx.state.alert(id);
-    let last_step = routes.iter().filter_map(|route| last_step_ahead(cx, route, entry)).max();
+    let last_step = routes.iter().filter_map(|route| last_step(cx, route, entry)).max()?;
     let may_send_steps = cx.is_synced
         && cx.state.hold(entry).is_none()
         && cx.state.groups.start_at() <= cx.state.now.instant;
-    let (at, stage) = match (last_step, stage) {
-        (Some(due_at), _) => (due_at.min(now + CHECK_INTERVAL_MAX), Stage::Held),
-        (None, _) if !may_send_steps => (now + READINESS_RECHECK, Stage::Held),
-        (None, Stage::Escalated(since)) => (since + SUBMISSION_TIME, stage),
-        (None, _) => (now + SUBMISSION_TIME, Stage::Escalated(now)),
+    let downtime = cx.state.downtime.period();
+    // A step that fell due during a downtime is sent after it.
+    let sent_at = if last_step < downtime.start { last_step } else { last_step.max(downtime.end) };
+    let (at, stage) = if now < last_step {
+        (last_step, Stage::Held)
+    } else if !may_send_steps && stage != Stage::Lingering && last_step >= downtime.start {
+        (now + READINESS_RECHECK, Stage::Held)
+    } else {
+        (sent_at + LINGER_TIME, Stage::Lingering)
     };
+    let at = at.min(now + CHECK_INTERVAL_MAX);
     (now < at).then_some(Check { at, stage })
 }
 
@@ -88,16 +94,17 @@ fn first_round(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Duratio
     afters.max()
 }
 
-/// Returns when the last step of the first round is due, unless that has passed. Before the count
-/// has started, that is an estimate.
-fn last_step_ahead(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Timestamp> {
+/// Returns when the last step of the first round is or was due. Before the count has started, that
+/// is an estimate.
+fn last_step(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Timestamp> {
     let now = cx.state.now.wall;
-    let steps = cx.schedule().counted_steps(&route.receiver, entry.nflog_hash, &entry.alert);
+    let steps = cx.schedule().steps(&route.receiver, entry.nflog_hash, &entry.alert);
     if steps.is_empty() {
         return Some(now + first_round(cx, route, entry)?.max(READINESS_RECHECK));
     }
-    let first_round = steps.iter().filter(|step| !step.is_repeat).map(|step| step.due_at);
-    first_round.max().filter(|due_at| now < *due_at)
+    let last_after = first_round(cx, route, entry)?;
+    let own = steps.iter().filter(|step| step.after <= last_after);
+    own.map(DueStep::first_due_at).max()
 }
 
 /// Returns whether the log shows that an alert fired before this post, which is then one of many.

@@ -30,7 +30,11 @@ pub fn screen_alerts(
         }));
     }
     if records.manual_escalations().contains(&id) {
-        return Ok(Some(Response::Escalated(Box::new(Escalated { id, steps: Vec::new() }))));
+        return Ok(Some(Response::Escalated(Box::new(Escalated {
+            id,
+            steps: Vec::new(),
+            open_pages: Vec::new(),
+        }))));
     }
     let selected = state.alerts().iter().filter(|(_, entry)| draft.selects(entry, now));
     let mut active = selected.flat_map(|(_, entry)| known.all_active(entry.nflog_hash, now));

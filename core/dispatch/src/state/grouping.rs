@@ -9,7 +9,7 @@ use campana_base::{
 };
 use campana_config::Config;
 use campana_model::{
-    alert::{RouteLists, Watch, firing},
+    alert::{Entry, RouteLists, Watch, firing},
     group::{Change, Group, Groups, Next, Placed, Routed},
     inhibit::Inhibitor,
     route::Tree,
@@ -49,6 +49,8 @@ impl State {
         self.scratch.routes.clear();
         self.config.tree.matches(&entry.alert.labels, &mut self.scratch.routes);
         entry.routes = self.route_lists.share(&self.scratch.routes);
+        self.has_had_pages |=
+            entry.routes.first().is_some_and(|id| self.config.tree.is_for_pages(*id));
     }
 
     /// Puts an alert into every group that it belongs to and is not in yet.
@@ -128,6 +130,15 @@ impl State {
                 entry.groups -= 1;
             }
         }
+    }
+
+    /// Returns whether two routing trees put the stored alerts into the same groups, under the same
+    /// route IDs. Without a page, a receiver can be added or removed without a regrouping.
+    pub fn groups_alike(&self, one: &Tree, other: &Tree) -> bool {
+        let is_page = |entry: &Entry| entry.routes.first().is_some_and(|id| one.is_for_pages(*id));
+        let has_pages =
+            || self.has_had_pages && self.alerts.iter().any(|(_, entry)| is_page(entry));
+        one.groups_as(other) && (one.pages_as(other) || !has_pages())
     }
 
     /// Activates a configuration and returns the previous one. The groups and the inhibition index

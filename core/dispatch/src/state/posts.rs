@@ -6,12 +6,13 @@ use campana_base::{
 };
 use campana_model::alert::{
     AlertTimes, PostedRef, Rejected, Watch,
-    firing::{self, Transition, Update},
+    firing::{self, Cause, End, Transition, Update},
 };
 
 use super::{
-    State,
+    NewStart, State,
     old_ends::{Meaning, OLD_END_AGE, OldPost},
+    single_posts::Stage,
 };
 
 impl State {
@@ -143,19 +144,30 @@ impl State {
     #[inline(never)]
     fn watch_current(&mut self, now: Timestamp, update: &Update, times: AlertTimes) {
         let id = update.id;
+        let has_lapsed = now > update.before.at + self.config.resolve_timeout;
+        let is_reposted = update.before.watch == Watch::Lingering
+            && update.transition == Transition::Renewed
+            && has_lapsed;
+        // The history of a replay has the new start.
+        if is_reposted && !self.downtime.is_replay() {
+            let fingerprint = self.alerts.get(id).expect("it was just posted").fingerprint;
+            let end = End::new(update.before.at, now, Cause::Restarted);
+            let new = NewStart { fingerprint, starts_at: Stamp::utc(now), end };
+            self.single_posts.new_starts.insert(id, new);
+        }
         let is_single = match update.transition {
             _ if !times.end_is_timeout || self.config.extensions().escalations.is_empty() => false,
             Transition::New | Transition::Refired(_) if !update.was_kept_by_peer => {
-                self.single_posts.add(now, id, now);
+                self.single_posts.add(now, id, now, Stage::New);
                 true
             }
-            Transition::Renewed => self.single_posts.on_post(now, id),
+            Transition::Renewed => self.single_posts.on_post(now, id, has_lapsed),
             Transition::New | Transition::Refired(_) | Transition::Resolved(_) => false,
         };
         match update.before.watch {
-            Watch::SinglePost if !is_single => _ = self.single_posts.remove(id),
+            Watch::SinglePost | Watch::Lingering if !is_single => _ = self.single_posts.remove(id),
             Watch::OldEnds | Watch::AwaitsRepeat => self.old_ends.remove(id),
-            Watch::None | Watch::SinglePost => {}
+            Watch::None | Watch::SinglePost | Watch::Lingering => {}
         }
         self.set_watch(id, if is_single { Watch::SinglePost } else { Watch::None });
     }

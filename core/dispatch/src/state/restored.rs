@@ -21,6 +21,7 @@ use campana_storage::persist::{EarlierRuns, RunLength};
 
 use super::{
     Downtime, NewStart, State, StateRef, WakeUp, downtime::Lapsing, group_timer::GroupTimer,
+    single_posts::Stage,
 };
 
 /// The alerts that were loaded from the last run.
@@ -102,9 +103,13 @@ impl State {
         }
         let stopped_at = runs.last.map_or(logged_at, |run| run.until).max(posted_at).min(now);
         if !self.config.extensions().escalations.is_empty() {
-            for (id, Entry { alert, .. }) in self.alerts.iter() {
+            for (id, entry @ Entry { alert, .. }) in self.alerts.iter() {
                 if alert.timeout && !alert.is_resolved(stopped_at) {
-                    self.single_posts.add(now, id, alert.updated_at);
+                    // The log cannot tell a second post during the hold from a sender that repeats.
+                    let was_held = entry.was_held(self.config.resolve_timeout)
+                        && entry.restored.stale_at.is_none();
+                    let stage = if was_held { Stage::Held } else { Stage::New };
+                    self.single_posts.add(now, id, alert.updated_at, stage);
                 }
             }
         }

@@ -2,7 +2,7 @@
 //! `on_call/hold.rs` decides for how long.
 //!
 //! Only the moved end is stored. A start takes every firing alert without an end for such a post,
-//! and the first check drops those that were notified before their last post.
+//! and the first check drops those that were notified before their last post, unless they were held.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -18,7 +18,7 @@ use campana_base::{
 };
 use campana_model::alert::{Entry, Watch};
 
-use super::State;
+use super::{NewStart, State};
 
 /// Posts within this time count as one: a sender retries, or posts to each member in turn.
 pub(crate) const SAME_POST_WITHIN: Duration = Duration::from_secs(10);
@@ -32,6 +32,8 @@ pub(crate) const CHECK_LEAD: Duration = Duration::from_secs(4);
 pub struct SinglePosts {
     by_alert: BTreeMap<AlertId, SinglePost>,
     checks: BTreeSet<(Timestamp, AlertId)>,
+    /// The alerts that were posted while they lingered, until the engine begins their new firings.
+    pub(super) new_starts: BTreeMap<AlertId, NewStart>,
 }
 
 /// The state of an alert that was posted once.
@@ -52,6 +54,12 @@ pub struct Check {
     pub stage: Stage,
 }
 
+impl Check {
+    const fn is_hold(self) -> bool {
+        matches!(self.stage, Stage::Held | Stage::Lingering)
+    }
+}
+
 /// How far a single post has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
@@ -61,8 +69,8 @@ pub enum Stage {
     Valid,
     /// It fires only because a step is ahead.
     Held,
-    /// Its last step has been due since this time.
-    Escalated(Timestamp),
+    /// It fires only so that the incident of its last step stays open.
+    Lingering,
 }
 
 /// A moved end.
@@ -100,19 +108,24 @@ impl SinglePosts {
     }
 
     /// Adds an alert, which is checked at once.
-    pub(super) fn add(&mut self, now: Timestamp, id: AlertId, posted_at: Timestamp) {
-        let check = Check { at: now, stage: Stage::New };
-        self.put(id, SinglePost { posted_at, check, extension: None });
+    pub(super) fn add(&mut self, now: Timestamp, id: AlertId, posted_at: Timestamp, stage: Stage) {
+        self.put(id, SinglePost { posted_at, check: Check { at: now, stage }, extension: None });
     }
 
-    /// Takes another post without an end, and returns whether it counts as the same one.
-    pub(super) fn on_post(&mut self, now: Timestamp, id: AlertId) -> bool {
-        let same = self.get(id).filter(|post| now.since(post.posted_at) <= SAME_POST_WITHIN);
-        if let Some(post) = same {
-            let check = Check { at: now, ..post.check };
-            self.put(id, SinglePost { check, extension: None, ..post });
+    /// Takes another post without an end, and returns whether the alert stays a single post. It
+    /// does if the post is the same one, or if the last one `has_lapsed`: a job that has failed
+    /// twice must not page less than one that has failed once.
+    pub(super) fn on_post(&mut self, now: Timestamp, id: AlertId, has_lapsed: bool) -> bool {
+        let Some(SinglePost { posted_at, check: Check { stage, .. }, .. }) = self.get(id) else {
+            return false;
+        };
+        match stage {
+            Stage::Held if has_lapsed => self.add(now, id, now, Stage::Held),
+            Stage::Lingering if has_lapsed => self.add(now, id, now, Stage::Valid),
+            _ if now.since(posted_at) <= SAME_POST_WITHIN => self.add(now, id, posted_at, stage),
+            _ => return false,
         }
-        same.is_some()
+        true
     }
 
     pub(super) fn remove(&mut self, id: AlertId) -> Option<SinglePost> {
@@ -134,12 +147,19 @@ impl State {
         &self.single_posts
     }
 
-    /// Returns the alerts of a group that fire only because they wait for a step.
+    /// Takes the alerts that were posted after their last step, and so begin a new firing.
+    #[inline]
+    pub fn take_reposted(&mut self) -> Option<BTreeMap<AlertId, NewStart>> {
+        let starts = &mut self.single_posts.new_starts;
+        (!starts.is_empty()).then(|| core::mem::take(starts))
+    }
+
+    /// Returns the alerts of a group that fire only because of their steps.
     #[inline]
     pub fn held_members(&self, id: GroupId) -> Vec<AlertId> {
         let group = self.groups.get(id).filter(|_| !self.single_posts.is_empty());
         let is_held = |member: &AlertId| {
-            self.single_posts.get(*member).is_some_and(|post| post.check.stage == Stage::Held)
+            self.single_posts.get(*member).is_some_and(|post| post.check.is_hold())
         };
         group.map_or_default(|group| group.members.iter().copied().filter(is_held).collect())
     }
@@ -155,8 +175,7 @@ impl State {
     ) -> bool {
         let last = self.single_posts.get(id).expect("the caller has found it").check;
         let Some(mut next) = next else { return self.release_post(now, id) };
-        let is_held = |check: Check| matches!(check.stage, Stage::Held | Stage::Escalated(_));
-        if is_held(next) && !is_held(last) {
+        if next.is_hold() && !last.is_hold() {
             let entry = self.alerts.get(id).expect("a single post goes with its alert");
             let mut alert = String::new();
             entry.alert.labels.print_into(&mut alert);
@@ -174,10 +193,16 @@ impl State {
         let mut post = self.single_posts.get(id).expect("the caller has found it");
         let entry = self.alerts.get(id).expect("a single post goes with its alert");
         let to = check.at + CHECK_LEAD;
+        let watch =
+            if check.stage == Stage::Lingering { Watch::Lingering } else { Watch::SinglePost };
+        let has_other_watch = entry.watch != watch;
         let moves = entry.alert.ends_at.at < to;
         if moves {
             post.extension = Some(Extension { from: post.own_end(entry), to });
             self.downtime.move_end(now, &mut self.alerts, id, to);
+        }
+        if has_other_watch {
+            self.alerts.get_mut(id).expect("just seen").watch = watch;
         }
         self.single_posts.put(id, SinglePost { check, ..post });
         moves
@@ -202,18 +227,12 @@ impl State {
         let now = self.downtime.resumed_at();
         let mut has_moved = false;
         for (id, post) in self.single_posts.by_alert.clone() {
-            let entry = self.alerts.get_mut(id).expect("a single post goes with its alert");
+            let entry = self.alerts.get(id).expect("a single post goes with its alert");
             if entry.restored.at_stop.was_muted() {
                 has_moved |= self.release_post(now, id);
                 continue;
             }
-            entry.watch = Watch::SinglePost;
-            let stage = match post.check.stage {
-                // The pause may have come before the step was submitted.
-                Stage::Escalated(_) => Stage::Held,
-                stage => stage,
-            };
-            has_moved |= self.hold_post(now, id, Check { at: now, stage });
+            has_moved |= self.hold_post(now, id, Check { at: now, ..post.check });
         }
         has_moved
     }

@@ -12,6 +12,8 @@ use campana_base::{
 };
 use campana_labels::{Labels, LabelsBuilder};
 
+use crate::page_label::{self, PAGE_LABEL};
+
 /// How many fingerprints are computed at once.
 pub(super) const HASH_LANES: usize = 4;
 
@@ -60,7 +62,7 @@ impl AlertBatch {
     #[doc(hidden)]
     pub fn of(alert: &super::Alert, times: (Option<Stamp>, Option<Stamp>)) -> Self {
         let mut batch = Self::new();
-        batch.push_labels(&alert.labels, &alert.annotations, &alert.generator_url, times);
+        batch.push_raised(&alert.labels, &alert.annotations, &alert.generator_url, times);
         batch
     }
 
@@ -78,7 +80,7 @@ impl AlertBatch {
         Self { bytes, posted }
     }
 
-    /// Adds an alert; empties both builders.
+    /// Adds an alert; empties both builders. The label `campana_page` gets the prefix `exported_`.
     pub fn push(
         &mut self,
         labels: &mut LabelsBuilder,
@@ -87,14 +89,34 @@ impl AlertBatch {
         times: (Option<Stamp>, Option<Stamp>),
         invalid: Option<Box<str>>,
     ) {
-        let labels = self.append(|bytes| labels.finish_into(bytes));
+        let mut labels = self.append(|bytes| labels.finish_into(bytes));
+        let packed = slice(&self.bytes, &labels);
+        if memchr::memmem::find(packed, PAGE_LABEL.as_bytes()).is_some() {
+            let exported = page_label::exported(&Labels::from_packed(packed));
+            labels = self.append(|bytes| bytes.extend_from_slice(exported.as_bytes()));
+        }
         let annotations = self.append(|bytes| annotations.finish_into(bytes));
         self.push_encoded(labels, annotations, generator_url, times, invalid);
     }
 
     /// Adds an alert whose label sets are already built. They are not validated, and keep empty
     /// values. `times` are its start and end, which default to now and to `resolve_timeout` later.
+    /// The label `campana_page` gets the prefix `exported_`.
     pub fn push_labels(
+        &mut self,
+        labels: &Labels,
+        annotations: &Labels,
+        generator_url: &str,
+        times: (Option<Stamp>, Option<Stamp>),
+    ) {
+        let exported = page_label::is_page(labels).then(|| page_label::exported(labels));
+        self.push_raised(exported.as_ref().unwrap_or(labels), annotations, generator_url, times);
+    }
+
+    /// As [`push_labels`](Self::push_labels), for an alert that campana raises or replays itself.
+    /// It keeps all labels.
+    #[doc(hidden)]
+    pub fn push_raised(
         &mut self,
         labels: &Labels,
         annotations: &Labels,

@@ -37,7 +37,8 @@ impl NameLimit {
         ends_at: Timestamp,
         now: Timestamp,
     ) -> bool {
-        if self.max == 0 {
+        // A storm of alerts with the same name must not keep a call for help out.
+        if self.max == 0 || crate::page_label::is_page(labels) {
             return true;
         }
         let name = labels.get("alertname").unwrap_or_default();

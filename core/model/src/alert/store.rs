@@ -59,6 +59,9 @@ pub enum Watch {
     None,
     /// It was posted once and without an end, and keeps firing so that it can escalate.
     SinglePost,
+    /// As `SinglePost`, after its last step. It keeps firing only so that the step's incident stays
+    /// open, and causes no further page.
+    Lingering,
     /// Its last posts had ends that were old on arrival.
     OldEnds,
     /// As `OldEnds`, and it joins no group until one of those ends repeats.
@@ -115,7 +118,7 @@ impl Entry {
     pub fn is_stale(&self, now: Timestamp) -> bool {
         let is_past_own_end = self.restored.has_expired
             || self.restored.stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0);
-        is_past_own_end && self.watch != Watch::SinglePost
+        is_past_own_end && !matches!(self.watch, Watch::SinglePost | Watch::Lingering)
     }
 
     /// Returns the end of the alert without the extension after a downtime.
@@ -127,7 +130,14 @@ impl Entry {
     /// Returns whether the alert can inhibit others. A stale one does until the warm-up ends,
     /// because its sender needs time to post it.
     pub fn can_inhibit(&self, now: Timestamp, warm_up_ends: Timestamp) -> bool {
-        !self.alert.is_resolved(now) && (!self.is_stale(now) || now < warm_up_ends)
+        !self.alert.is_resolved(now)
+            && self.watch != Watch::Lingering
+            && (!self.is_stale(now) || now < warm_up_ends)
+    }
+
+    /// Returns whether the alert was posted without an end, and its end was moved afterwards.
+    pub fn was_held(&self, resolve_timeout: Duration) -> bool {
+        self.alert.timeout && self.alert.ends_at.at > self.alert.updated_at + resolve_timeout
     }
 }
 

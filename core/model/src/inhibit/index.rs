@@ -9,6 +9,7 @@ use campana_base::{cow_slab::Slab, hash::fnv1a, id::AlertId};
 use campana_labels::{Labels, index::Lists};
 
 use super::Rule;
+use crate::page_label::is_page;
 
 /// The number of maps that hold a class's slots, so that copy-on-write copies only a small one.
 const SHARDS: usize = 16;
@@ -118,12 +119,12 @@ impl Inhibitor {
 
     /// Returns whether the source matchers of any rule match a label set.
     pub fn is_source(&self, labels: &Labels) -> bool {
-        !self.index.rules.by_source.matching(labels).is_empty()
+        !self.index.rules.by_source.matching(labels).is_empty() && !is_page(labels)
     }
 
     /// Returns whether the target matchers of any rule match a label set.
     pub fn is_target(&self, labels: &Labels) -> bool {
-        !self.index.rules.by_target.matching(labels).is_empty()
+        !self.index.rules.by_target.matching(labels).is_empty() && !is_page(labels)
     }
 
     /// Rebuilds the index with new rules and the stored alerts.
@@ -141,7 +142,7 @@ impl Inhibitor {
     /// Calls `change` for each rule that an alert is a source of, with the alert's `equal` values.
     fn each_side(&mut self, labels: &Labels, change: impl Fn(&mut Sources, &[u8], Side)) {
         let found = self.index.rules.by_source.matching(labels);
-        if found.is_empty() {
+        if found.is_empty() || is_page(labels) {
             return;
         }
         let mut values = Vec::new();
@@ -219,7 +220,7 @@ impl<F: FnMut(AlertId) -> bool> Query<'_, F> {
                 sources.slots(&self.scratch.values).iter().take_while(|it| it.rule < limit);
             best = slots.find_map(|slot| self.inhibition(slot, target)).or(best);
         }
-        best
+        best.filter(|_| !is_page(target))
     }
 
     fn inhibition(&mut self, slot: &Slot, target: &Labels) -> Option<Inhibition> {

@@ -6,7 +6,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::time::Duration;
+use core::{ops::Range, time::Duration};
 
 use campana_base::{
     hash::Fingerprint,
@@ -16,7 +16,10 @@ use campana_labels::{Labels, Matchers};
 use thiserror::Error;
 
 use super::{settings::AcknowledgementSettings, submission::AlertsSubmission};
-use crate::alert::{self, firing::started_by};
+use crate::{
+    alert::{self, firing::started_by},
+    page_label::{is_page, names_page},
+};
 
 /// The maximum number of active acknowledgements. Every member stores and gossips them; more are
 /// rejected.
@@ -52,6 +55,29 @@ pub struct Acknowledgement {
     pub alerts: Arc<[u64]>,
     /// For released versions, which take an alert that starts after this time for a new firing.
     pub(super) covers_until: Timestamp,
+}
+
+impl Acknowledgement {
+    /// Returns the acknowledgement that the copies in a page take over from their originals.
+    #[doc(hidden)]
+    pub fn adopted(
+        id: Arc<str>,
+        matchers: Matchers,
+        created_by: Arc<str>,
+        Range { start, end }: Range<Timestamp>,
+        alerts: Arc<[u64]>,
+    ) -> Self {
+        Self {
+            id,
+            matcher_sets: Vec::from([matchers]),
+            created_by,
+            comment: "The alert was acknowledged or muted when this page was made".into(),
+            starts_at: start,
+            ends_at: end,
+            alerts,
+            covers_until: start,
+        }
+    }
 }
 
 /// How far a requested start may be in the future, since the client's clock may be ahead. A later
@@ -155,9 +181,18 @@ impl AcknowledgementDraft {
         self.matcher_sets.iter().any(|set| set.matches(labels))
     }
 
-    /// Returns whether an alert matches, fires now, and was seen by the author.
+    /// As [`fits`](Self::fits), but the alert of a page only if matchers name it. Whoever works on
+    /// the original would otherwise answer their own call for help.
     #[doc(hidden)]
     pub fn selects(&self, entry: &alert::Entry, now: Timestamp) -> bool {
+        let labels = &entry.alert.labels;
+        let names_it = |set: &Matchers| names_page(set) && set.matches(labels);
+        self.fits(entry, now) && (!is_page(labels) || self.matcher_sets.iter().any(names_it))
+    }
+
+    /// Returns whether an alert matches, fires now, and was seen by the author.
+    #[doc(hidden)]
+    pub fn fits(&self, entry: &alert::Entry, now: Timestamp) -> bool {
         self.fingerprints.as_ref().is_none_or(|seen| seen.contains(&entry.fingerprint))
             && self.seen_at.is_none_or(|at| started_by(entry, at))
             && !entry.alert.is_resolved(now)
@@ -186,7 +221,7 @@ impl AcknowledgementDraft {
             return Err(AcknowledgementError::Duration(settings.max_duration));
         }
         let (mut hashes, mut covers_until) = (Vec::new(), now);
-        for entry in alerts.filter(|entry| self.selects(entry, now)) {
+        for entry in alerts.filter(|entry| self.fits(entry, now)) {
             hashes.push(entry.nflog_hash);
             // The sender's clock may be ahead.
             covers_until = covers_until.max(entry.alert.starts_at.at);

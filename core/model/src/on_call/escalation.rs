@@ -16,7 +16,7 @@ use core::{
 use campana_base::time::Timestamp;
 
 use super::{
-    Duty, Escalation, OnCallStore, Roster, Schedules, StepTable, settings::EscalationStep,
+    Duty, Escalation, OnCallStore, Per, Roster, Schedules, StepTable, settings::EscalationStep,
 };
 use crate::{
     alert::{
@@ -47,11 +47,13 @@ pub struct Count {
     pub ended_since: Option<Timestamp>,
     /// The earlier start that the alert has taken from its group, if any.
     pub group: Option<GroupStart>,
+    /// The earlier start that the alert has taken from one that it replaces, if any.
+    pub replaced: Option<GroupStart>,
     /// When a time interval last passed the count on from one route to another.
     pub passed_at: Option<Timestamp>,
 }
 
-/// The earlier start that an alert has taken from its group, for escalations with `per: group`.
+/// The earlier start that an alert has taken from others of its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupStart {
     /// The start of the group's count.
@@ -93,20 +95,24 @@ impl Count {
         Self { since: Some(end.map_or(at, |end| at.max(next(end.at)))), ..self }
     }
 
-    /// Returns the start for `per: group`, given the alert's `own`.
-    pub fn group_start(self, own: Timestamp) -> Timestamp {
-        self.current_group(own).map_or(own, |group| group.since.min(own))
+    /// Returns the start for one kind of escalation, given the alert's `own`.
+    #[inline]
+    pub fn start(self, per: Per, own: Timestamp) -> Timestamp {
+        self.taken_over(per, own).map(|taken| taken.since).fold(own, Ord::min)
     }
 
     /// Returns the manual escalation that the alert has taken over since its `own` start.
-    pub fn inherited(self, own: Timestamp) -> Option<MovedStart> {
-        self.current_group(own)?.moved
+    #[inline]
+    pub fn inherited(self, per: Per, own: Timestamp) -> Option<MovedStart> {
+        self.taken_over(per, own).filter_map(|taken| taken.moved).min()
     }
 
-    /// Returns the start that the alert has taken from its group, unless its `own` is newer.
+    /// Returns the starts that the alert has taken from others, unless its `own` is newer.
     #[inline]
-    fn current_group(self, own: Timestamp) -> Option<GroupStart> {
-        self.group.filter(|group| group.own >= own)
+    fn taken_over(self, per: Per, own: Timestamp) -> impl Iterator<Item = GroupStart> {
+        let replaced = self.replaced.filter(|_| per != Per::Alert);
+        let group = self.group.filter(|_| per == Per::Group);
+        replaced.into_iter().chain(group).filter(move |taken| taken.own >= own)
     }
 
     /// Returns the start for an escalation, and the *origin* from which its steps count: that
@@ -118,11 +124,9 @@ impl Count {
         own: Timestamp,
         lead: Duration,
     ) -> (Timestamp, Timestamp) {
-        if !of.is_per_group {
-            return (own, own - lead);
-        }
-        let since = self.group_start(own);
-        (since, self.inherited(own).map_or(since - lead, |moved| moved.to.min(since - lead)))
+        let since = self.start(of.per, own);
+        let moved = self.inherited(of.per, own);
+        (since, moved.map_or(since - lead, |moved| moved.to.min(since - lead)))
     }
 
     /// Returns the count after some evidence, if that changes it.
@@ -191,7 +195,9 @@ impl Count {
             own.not_before = own.not_before.max(other.not_before);
             own.ended_since = own.ended_since.max(other.ended_since);
             own.passed_at = own.passed_at.max(other.passed_at);
-            own.group = max_by_key(own.group, other.group, |group| group.map(GroupStart::rank));
+            let rank = |taken: &Option<GroupStart>| taken.map(GroupStart::rank);
+            own.group = max_by_key(own.group, other.group, rank);
+            own.replaced = max_by_key(own.replaced, other.replaced, rank);
         }
         own
     }
@@ -224,12 +230,10 @@ pub struct DueStep {
     position: Duration,
     /// Whether it comes from `repeat`.
     pub is_repeat: bool,
-    /// Whether it pages a [responder](super::responder), and so belongs to no count.
-    pub is_responder: bool,
 }
 
 impl DueStep {
-    /// Returns a step that is due at `since + after`, and is neither a repeat nor for a responder.
+    /// Returns a step that is due at `since + after`, and is no repeat.
     pub fn new(receiver: &Arc<str>, since: Timestamp, after: Duration) -> Self {
         Self {
             receiver: receiver.clone(),
@@ -238,13 +242,17 @@ impl DueStep {
             after,
             position: after,
             is_repeat: false,
-            is_responder: false,
         }
     }
 
     /// Returns whether it is the first notification of the person whom a route's receiver selects.
     pub const fn is_first(&self) -> bool {
-        self.after.is_zero() && !self.is_responder
+        self.after.is_zero()
+    }
+
+    /// Returns when it is or was due in the first round.
+    pub fn first_due_at(&self) -> Timestamp {
+        self.due_at - (self.position - self.after)
     }
 }
 
@@ -282,22 +290,13 @@ pub struct Schedule<'a> {
     pub records: &'a OnCallStore,
     /// The time at which the steps are evaluated.
     pub now: Timestamp,
-    /// The receivers of the responders of the alerts in question. Like those that a step names,
-    /// they may select people.
-    pub responders: &'a [Arc<str>],
 }
 
 impl<'a> Schedule<'a> {
-    /// Returns the schedule for alerts with these [`responders`](Self::responders).
-    #[inline]
-    pub const fn with(self, responders: &'a [Arc<str>]) -> Self {
-        Self { responders, ..self }
-    }
-
     /// Returns whether any alert can have a step.
     #[inline]
     pub fn has_steps(&self) -> bool {
-        !self.escalations.is_empty() || !self.records.responders().is_empty()
+        !self.escalations.is_empty()
     }
 
     /// Returns the steps of all escalations of the receiver `source` that match an alert.
@@ -309,25 +308,18 @@ impl<'a> Schedule<'a> {
         self.escalations.matching(source, &alert.labels).flat_map(|escalation| &escalation.steps)
     }
 
-    /// Returns the [counted steps](Self::counted_steps) of an alert, and those of its responders.
-    #[inline]
-    pub fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
-        let mut steps = self.counted_steps(source, hash, alert);
-        if !self.records.responders().is_empty() {
-            steps.extend(self.responder_steps(hash));
-        }
-        steps
-    }
-
     /// Returns the steps of an alert that `source` is notified of; none unless its count runs. The
-    /// steps of an acknowledged alert count from the end of the acknowledgement. A step that
-    /// repeats is listed with its last time and its next.
-    pub fn counted_steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
+    /// steps of an acknowledged alert count from the end of the acknowledgement. An answered
+    /// page has none. A step that repeats is listed with its last time and its next.
+    pub fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
         let mut all = self.escalations.matching(source, &alert.labels).peekable();
         let is_on_call = self.schedules.target(source).is_some();
         let count = (is_on_call || all.peek().is_some()).then(|| self.records.count(source, hash));
         let mut steps = Vec::new();
         let Some(count @ Count { since: Some(since), .. }) = count.flatten() else { return steps };
+        if self.records.is_answered_page(hash, self.now) {
+            return steps;
+        }
         let (own, manual) = (self.start(hash, since), self.records.manual_escalations());
         let lead = manual.lead(hash, count, own..=Timestamp::MAX);
         for escalation in all {
@@ -426,18 +418,12 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// Returns those with an `on_call` key among `source`, the receivers of its steps and the
-    /// responders.
+    /// Returns those with an `on_call` key among `source` and the receivers of its steps.
     pub fn on_call_receivers(
         &self,
         source: &str,
     ) -> impl DoubleEndedIterator<Item = &'a Arc<str>> + Clone + use<'a> {
-        let configured = self.escalations.get(source).map_or(&[][..], |steps| &steps.on_call);
-        let schedules = self.schedules;
-        let is_added = move |responder: &&Arc<str>| {
-            schedules.target(responder).is_some() && !configured.contains(responder)
-        };
-        configured.iter().chain(self.responders.iter().filter(is_added))
+        self.escalations.get(source).map_or(&[][..], |steps| &steps.on_call).iter()
     }
 
     /// Returns why a group of `source` notifies a receiver of alerts that fire since a time. If two

@@ -193,9 +193,10 @@ impl MaintenanceWindows {
     ) -> impl Iterator<Item = &'a Arc<MaintenanceWindow>> + use<'a> {
         let grace = self.graces.get(labels.as_bytes()).copied();
         let prolonged = move |at| self.prolonged.get(&(at, grace?));
-        self.index
-            .matching(labels)
-            .into_iter()
-            .map(move |at| prolonged(at).unwrap_or(&self.list[at]))
+        let mut found = self.index.matching(labels);
+        if !found.is_empty() && crate::page_label::is_page(labels) {
+            found.clear();
+        }
+        found.into_iter().map(move |at| prolonged(at).unwrap_or(&self.list[at]))
     }
 }

@@ -1,7 +1,7 @@
-//! Manual escalations: a person makes the next step of some alerts due at once, or names a receiver
-//! that becomes their [responder](super::responder).
+//! Manual escalations: a person makes the next step of some alerts due at once. One that names a
+//! receiver makes a [page](super::hand_page) instead.
 //!
-//! Without a receiver, it moves all steps of an alert forward by a *lead*. That applies to the
+//! It moves all steps of an alert forward by a *lead*. That applies to the
 //! count that runs at its time, so it ends with whatever starts that count again: a mute, an
 //! acknowledgement or a new firing.
 
@@ -12,15 +12,13 @@ use campana_base::{cow_slab::Sorted, hash::Fingerprint, time::Timestamp};
 use campana_labels::Matchers;
 use thiserror::Error;
 
-use super::{
-    AcknowledgementDraft, AcknowledgementError, escalation::Count, responder::RESPONDERS_MAX,
-};
+use super::{AcknowledgementDraft, AcknowledgementError, PageError, Per, escalation::Count};
 
 /// The maximum number of stored manual escalations. Every member stores and gossips them; more are
 /// rejected.
 pub const MANUAL_ESCALATIONS_MAX: usize = 10_000;
 
-/// A request to make the next step of some alerts due, or to page a receiver for them.
+/// A request to make the next step of some alerts due.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ManualEscalation {
     /// Its ID, a UUID.
@@ -33,7 +31,7 @@ pub struct ManualEscalation {
     pub comment: Arc<str>,
     /// When it was requested.
     pub at: Timestamp,
-    /// The receiver that it pages instead of the next step.
+    /// The receiver that it has paged instead of the next step. Only records of 0.7.0 have one.
     pub receiver: Option<Arc<str>>,
     /// The hash of each alert, ascending, with the move of its count. With a receiver, no count
     /// moves.
@@ -72,10 +70,12 @@ pub struct EscalationDraft {
 /// The result of a manual escalation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Escalated {
-    /// The ID of the manual escalation.
+    /// The ID of the manual escalation, or that of its page if it names a receiver.
     pub id: Arc<str>,
     /// The steps that it made due.
     pub steps: Vec<EscalatedStep>,
+    /// The IDs of the unanswered pages that its matchers would have selected, had they named them.
+    pub open_pages: Vec<Arc<str>>,
 }
 
 /// A step of one alert that a manual escalation made due.
@@ -113,12 +113,9 @@ pub enum EscalationError {
     /// The steps that are left would page nobody but the author.
     #[error("the remaining steps of the matching alerts page only you; name a receiver to page")]
     OnlyAuthor,
-    /// The configuration has no receiver of this name.
-    #[error("no receiver is named {0:?}; name one of the configuration's receivers")]
-    UnknownReceiver(Arc<str>),
-    /// The receiver has neither an integration nor an `on_call` key.
-    #[error("receiver {0:?} notifies nobody; name one with an integration or on_call")]
-    EmptyReceiver(Arc<str>),
+    /// The page for the receiver that it names is rejected.
+    #[error("{0}")]
+    Page(PageError),
     /// The alerts could be escalated, but are muted.
     #[error(
         "the matching alerts are silenced, inhibited or muted, so they have no next step and \
@@ -134,12 +131,6 @@ pub enum EscalationError {
          after --data.retention"
     )]
     TooMany,
-    /// The maximum number of responders would be exceeded.
-    #[error(
-        "receivers can be paged by hand for {RESPONDERS_MAX} alerts in five days, and this would \
-         exceed that; select fewer alerts"
-    )]
-    TooManyResponders,
 }
 
 impl From<AcknowledgementError> for EscalationError {
@@ -217,7 +208,7 @@ impl ManualEscalations {
             // The member that took the request may have lacked the acknowledgement which restarted
             // the count. The requested step stays due all the same.
             let is_restarted = count.since.is_some_and(|at| at < start);
-            let needed = (count.group_start(start) + moved.to).since(request.at);
+            let needed = (count.start(Per::Group, start) + moved.to).since(request.at);
             if is_restarted { moved.lead.max(needed) } else { moved.lead }
         });
         leads.max().unwrap_or_default()

@@ -20,6 +20,7 @@ use super::{
     Acknowledgement, ManualEscalation, Override,
     acknowledgement::print,
     escalation::{Count, GroupStart, MovedStart},
+    hand_page::{HandPage, PageAlert},
     heartbeat::{Sign, sender::SenderFailure},
     job_result::Failure,
     manual::Move,
@@ -41,6 +42,7 @@ const ACKNOWLEDGEMENT: &str = "campana/acknowledgement";
 const ACKNOWLEDGEMENT_END: &str = "campana/acknowledgement-resolved";
 const COUNT: &str = "campana/escalation";
 const HANDOFF: &str = "campana/handoff";
+const HAND_PAGE: &str = "campana/page-by-hand";
 const HEARTBEAT: &str = "campana/heartbeat";
 const HEARTBEAT_SENDER: &str = "campana/heartbeat-sender";
 const MANUAL_ESCALATION: &str = "campana/manual-escalation";
@@ -53,6 +55,11 @@ const SHORTENED_SILENCE: &str = "campana/shortened-silence";
 const FORMAT: i64 = 1;
 
 const MOVE_FIELDS: [&str; 3] = ["leads", "moved-from", "moved-to"];
+
+// The fields of a `GroupStart`.
+const GROUP_FIELDS: [&str; 4] = ["group-since", "group-for", "group-moved-to", "group-moved-for"];
+const REPLACED_FIELDS: [&str; 4] =
+    ["replaced-since", "replaced-for", "replaced-moved-to", "replaced-moved-for"];
 
 // The stored names, in the order of the variants.
 const CAUSES: [(Cause, &str); 4] = [
@@ -91,10 +98,12 @@ pub enum Id {
     Override(Arc<str>),
     /// A manual escalation, by its ID.
     ManualEscalation(Arc<str>),
-    /// A receiver that was paged by hand for an alert.
+    /// A receiver that 0.7.0 has paged by hand for an alert.
     Responder(u64, Arc<str>),
     /// A silence whose end was moved to an earlier time, by its ID.
     ShortenedSilence(Arc<str>),
+    /// A page by hand, by its ID.
+    HandPage(Arc<str>),
 }
 
 /// The content of a record.
@@ -106,6 +115,8 @@ pub enum Content {
     AcknowledgedFiring(End),
     /// Since when an alert has waited for somebody to react.
     Count(Count),
+    /// The current version of a page by hand.
+    HandPage(Arc<HandPage>),
     /// Who is on call, or an empty name in a gap, and since when.
     Handoff(Arc<str>, Timestamp),
     /// The time from which a heartbeat's timeout counts.
@@ -155,6 +166,7 @@ impl Id {
             ACKNOWLEDGEMENT_END => Self::AcknowledgedFiring(hash()?, name()),
             COUNT => Self::Count(hash()?, name()),
             HANDOFF => Self::Handoff(name()),
+            HAND_PAGE => Self::HandPage(name()),
             HEARTBEAT => Self::Heartbeat(name(), hash()),
             HEARTBEAT_SENDER => Self::Sender(name(), hash()?),
             MANUAL_ESCALATION => Self::ManualEscalation(name()),
@@ -174,6 +186,7 @@ impl Id {
             Self::AcknowledgedFiring(hash, id) => (ACKNOWLEDGEMENT_END, id, Some(*hash)),
             Self::Count(hash, receiver) => (COUNT, receiver, Some(*hash)),
             Self::Handoff(name) => (HANDOFF, name, None),
+            Self::HandPage(id) => (HAND_PAGE, id, None),
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
             Self::ManualEscalation(id) => (MANUAL_ESCALATION, id, None),
             Self::Message(MessageId(id)) => (MESSAGE, &Arc::from("-"), Some(*id)),
@@ -261,7 +274,8 @@ impl Fields {
                 since: self.time("since"),
                 end: self.end(),
                 ended_since: self.time("ended-since"),
-                group: self.group_start(),
+                group: self.group_start(GROUP_FIELDS),
+                replaced: self.group_start(REPLACED_FIELDS),
                 passed_at: self.time("passed"),
             }),
             Id::ManualEscalation(id) => {
@@ -290,6 +304,15 @@ impl Fields {
                 None => None,
             }),
             Id::Handoff(_) => Content::Handoff(self.text("person")?.into(), self.time("since")?),
+            Id::HandPage(id) => Content::HandPage(Arc::new(HandPage {
+                id: id.clone(),
+                receiver: self.text("receiver")?.into(),
+                created_by: self.text("author")?.into(),
+                text: self.text("text")?.into(),
+                created_at: self.time("created")?,
+                selection: codec::take_numbers(&mut self.0, "selection").pop()?,
+                alerts: PageAlert::decode_all(&self.text("alerts")?)?,
+            })),
             Id::Notice(..) => Content::Notice,
             Id::Responder(..) => {
                 Content::Responder(Responder { added_at: self.time("added")?, end: self.end() })
@@ -354,19 +377,21 @@ impl Fields {
                 self.put_time("since", count.since);
                 self.put_time("ended-since", count.ended_since);
                 self.put_time("passed", count.passed_at);
-                if let Some(group) = count.group {
-                    self.put_time("group-since", group.since);
-                    self.put_time("group-for", group.own);
-                    if let Some(MovedStart { to, alert }) = group.moved {
-                        self.put_time("group-moved-to", to);
-                        codec::put_numbers(&mut self.0, "group-moved-for", [alert].into_iter());
-                    }
-                }
+                self.put_group_start(GROUP_FIELDS, count.group);
+                self.put_group_start(REPLACED_FIELDS, count.replaced);
                 count.end.into_iter().for_each(|end| self.put_end(end));
             }
             Content::Handoff(person, since) => {
                 self.put_text("person", person);
                 self.put_time("since", *since);
+            }
+            Content::HandPage(page) => {
+                self.put_text("receiver", &page.receiver);
+                self.put_text("author", &page.created_by);
+                self.put_text("text", &page.text);
+                self.put_time("created", page.created_at);
+                codec::put_numbers(&mut self.0, "selection", [page.selection].into_iter());
+                self.put_text("alerts", &PageAlert::encode_all(&page.alerts));
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
             Content::Heartbeat(Sign::Failed { at, since, beat, failure }) => {
@@ -447,11 +472,21 @@ impl Fields {
         }
     }
 
-    fn group_start(&mut self) -> Option<GroupStart> {
-        let (since, own) = (self.time("group-since")?, self.time("group-for")?);
-        let alert = codec::take_numbers(&mut self.0, "group-moved-for").pop();
-        let moved = self.time("group-moved-to").zip(alert);
+    fn group_start(&mut self, [since, own, to, alert]: [&str; 4]) -> Option<GroupStart> {
+        let (since, own) = (self.time(since)?, self.time(own)?);
+        let alert = codec::take_numbers(&mut self.0, alert).pop();
+        let moved = self.time(to).zip(alert);
         Some(GroupStart { since, own, moved: moved.map(|(to, alert)| MovedStart { to, alert }) })
+    }
+
+    fn put_group_start(&mut self, [since, own, to, alert]: [&str; 4], start: Option<GroupStart>) {
+        let Some(start) = start else { return };
+        self.put_time(since, start.since);
+        self.put_time(own, start.own);
+        if let Some(moved) = start.moved {
+            self.put_time(to, moved.to);
+            codec::put_numbers(&mut self.0, alert, [moved.alert].into_iter());
+        }
     }
 
     fn end(&mut self) -> Option<End> {

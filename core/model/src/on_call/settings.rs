@@ -38,8 +38,20 @@ pub struct Escalation {
     pub steps: Vec<EscalationStep>,
     /// The period with which all steps recur.
     pub repeat: Option<Duration>,
-    /// Whether the unattended alerts of a group share the earliest of their counts.
-    pub is_per_group: bool,
+    /// From which other alerts an alert takes over the timer.
+    pub per: Per,
+}
+
+/// From which other alerts of its group an alert takes over the timer of an escalation.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Per {
+    /// From none: `per: alert`.
+    Alert,
+    /// From an unattended alert that it replaces.
+    #[default]
+    Replacement,
+    /// From all unattended alerts: `per: group`.
+    Group,
 }
 
 /// One step of an escalation.

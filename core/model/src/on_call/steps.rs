@@ -11,6 +11,7 @@ use campana_base::map::Map;
 use campana_labels::{Labels, index::Lists};
 
 use super::{Escalation, Reach, Schedules};
+use crate::page_label;
 
 /// The steps of a receiver with escalations or an `on_call` key.
 #[derive(Clone, Debug)]
@@ -51,7 +52,8 @@ impl Steps {
         }
     }
 
-    /// Returns the escalations that match a label set, in the order of the file.
+    /// Returns the escalations that match a label set, in the order of the file. A page that
+    /// matches none takes the first, because its author cannot know their matchers.
     #[inline]
     pub(crate) fn matching<'a>(
         &'a self,
@@ -63,6 +65,11 @@ impl Steps {
                 (Some(only).filter(|escalation| escalation.matchers.matches(labels)), Vec::new())
             }
             _ => (None, self.matchers.matching(labels)),
+        };
+        let (only, indexed) = match page_label::page_id(labels) {
+            Some(id) if !page_label::has_steps(id) => (None, Vec::new()),
+            Some(_) if indexed.is_empty() => (self.escalations.first(), indexed),
+            _ => (only, indexed),
         };
         only.into_iter().chain(indexed.into_iter().map(|at| &self.escalations[at]))
     }
@@ -147,7 +154,7 @@ impl StepTable {
                 let steps = escalation.steps.iter().map(|step| {
                     (step.after, Some(&step.receiver).filter(|name| ***name != *source))
                 });
-                (Vec::from_iter(steps), escalation.repeat, escalation.is_per_group)
+                (Vec::from_iter(steps), escalation.repeat, escalation.per)
             });
             BTreeSet::from_iter(escalations)
         };

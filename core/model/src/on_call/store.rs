@@ -14,11 +14,12 @@ use campana_base::{cow_slab::Sorted, time::Timestamp};
 use super::{
     Acknowledgement, Acknowledgements, ManualEscalation, Override, Overrides,
     escalation::Count,
+    hand_page::{HandPage, HandPages},
     heartbeat::sender::SenderFailure,
     manual::ManualEscalations,
     message::{Message, MessageId, Messages},
     record::{Content, Id, ON_CALL_RETENTION, Record},
-    responder::{Responder, Responders},
+    responder::Responder,
 };
 use crate::{
     alert::firing::{Cause, End, Evidence, Status},
@@ -39,7 +40,7 @@ pub struct OnCallStore {
     messages: Messages,
     overrides: Overrides,
     manual: ManualEscalations,
-    responders: Responders,
+    hand_pages: HandPages,
     /// How many records are about silences.
     shortened_silences: usize,
     changes: VecDeque<Changed>,
@@ -94,10 +95,11 @@ const fn is_read_by_replay(id: &Id) -> bool {
         | Id::Heartbeat(..)
         | Id::ManualEscalation(_)
         | Id::Override(_)
-        | Id::Responder(..) => true,
+        | Id::HandPage(_) => true,
         Id::Handoff(_)
         | Id::Message(_)
         | Id::Notice(..)
+        | Id::Responder(..)
         | Id::Sender(..)
         | Id::ShortenedSilence(_) => false,
     }
@@ -123,7 +125,7 @@ impl Default for OnCallStore {
             messages: Messages::default(),
             overrides: Overrides::default(),
             manual: ManualEscalations::default(),
-            responders: Responders::default(),
+            hand_pages: HandPages::default(),
             shortened_silences: 0,
             changes: VecDeque::new(),
         }
@@ -204,10 +206,22 @@ impl OnCallStore {
         &self.manual
     }
 
-    /// Returns the receivers that were paged by hand, by alert.
+    /// Returns the index of the stored pages by hand.
     #[inline]
-    pub const fn responders(&self) -> &Responders {
-        &self.responders
+    pub const fn hand_pages(&self) -> &HandPages {
+        &self.hand_pages
+    }
+
+    /// Returns the responders of 0.7.0, each with the hash of its alert and its receiver.
+    pub fn responders(&self) -> impl Iterator<Item = (u64, &Arc<str>, Responder)> {
+        let later = self.records.iter_from(&Id::Responder(0, Arc::default()));
+        let own = later.take_while(|(id, _)| matches!(id, Id::Responder(..)));
+        own.filter_map(|(id, record)| match (id, &record.content) {
+            (Id::Responder(hash, receiver), Content::Responder(responder)) => {
+                Some((*hash, receiver, *responder))
+            }
+            _ => None,
+        })
     }
 
     /// Returns the messages that are followed for receipts or replies.
@@ -290,48 +304,11 @@ impl OnCallStore {
         self.write(new.at, id, expires_at, Content::ManualEscalation(new.clone()));
     }
 
-    /// Makes a receiver a responder of an alert `at` a time, or pages it once more.
-    pub fn add_responder(&mut self, at: Timestamp, hash: u64, receiver: &Arc<str>) {
-        // The new request must win a merge with an earlier one, even if a faster clock wrote that.
-        let earlier = self.responders.of(hash).find(|(name, _)| *name == receiver);
-        let added_at = earlier.map_or(at, |(_, earlier)| at.max(next(earlier.added_at)));
-        self.write_responder(at, hash, receiver, Responder { added_at, end: None });
-    }
-
-    /// Writes the active responders of a firing alert again, if their records expire soon.
-    pub fn renew_responders(&mut self, now: Timestamp, hash: u64) {
-        let active = self.responders.of(hash).filter(|(_, responder)| responder.is_active());
-        let active = active.map(|(receiver, responder)| (receiver.clone(), responder));
-        for (receiver, responder) in Vec::from_iter(active) {
-            let stored = self.get(&Id::Responder(hash, receiver.clone()));
-            if stored.is_some_and(|record| record.expires_at < now + ON_CALL_RETENTION / 2) {
-                self.write_responder(now, hash, &receiver, responder);
-            }
-        }
-    }
-
-    /// Applies evidence to those responders of an alert that `applies` accepts.
-    #[inline]
-    pub fn update_responders(
-        &mut self,
-        now: Timestamp,
-        hash: u64,
-        evidence: Evidence,
-        applies: impl Fn(&Self, Responder) -> bool,
-    ) {
-        let all = self.responders.of(hash).filter(|(_, responder)| applies(self, *responder));
-        let changed = all.filter_map(|(receiver, responder)| {
-            Some((receiver.clone(), responder.apply(evidence, now)?))
-        });
-        for (receiver, responder) in Vec::from_iter(changed) {
-            self.write_responder(now, hash, &receiver, responder);
-        }
-    }
-
-    /// Every version outlives the earlier ones, so no peer brings an ended responder back.
-    fn write_responder(&mut self, now: Timestamp, hash: u64, receiver: &Arc<str>, new: Responder) {
-        let id = Id::Responder(hash, receiver.clone());
-        self.write(now, id, now + ON_CALL_RETENTION, Content::Responder(new));
+    /// Writes a page. Every version outlives the earlier ones, so no peer opens an ended page again.
+    pub fn write_hand_page(&mut self, now: Timestamp, page: HandPage) {
+        let id = Id::HandPage(page.id.clone());
+        let earlier = self.get(&id).map_or(now, |old| old.expires_at);
+        self.write(now, id, earlier.max(now + ON_CALL_RETENTION), Content::HandPage(page.into()));
     }
 
     /// Writes an override. All versions expire together, so no peer brings an ended one back.
@@ -471,13 +448,13 @@ impl OnCallStore {
 
     /// Removes the expired records among about `count` after an ID. Returns where to continue.
     pub fn sweep(&mut self, now: Timestamp, after: Option<&Id>, count: usize) -> Option<Id> {
-        let Self { records, acknowledgements, messages, overrides, manual, responders, .. } = self;
-        let index = RefCell::new((acknowledgements, messages, overrides, manual, responders));
+        let Self { records, acknowledgements, messages, overrides, manual, hand_pages, .. } = self;
+        let index = RefCell::new((acknowledgements, messages, overrides, manual, hand_pages));
         let has_removed_silence = Cell::new(false);
         let next = records.retain_some(after, count, |id, record| {
             let stays = record.expires_at > now;
             if !stays {
-                let (acknowledgements, messages, overrides, manual, responders) =
+                let (acknowledgements, messages, overrides, manual, hand_pages) =
                     &mut *index.borrow_mut();
                 match id {
                     Id::Acknowledgement(_) | Id::AcknowledgedFiring(..) => {
@@ -486,13 +463,14 @@ impl OnCallStore {
                     Id::Message(_) => messages.insert(id, &Content::Message(None)),
                     Id::Override(id) => overrides.remove(id),
                     Id::ManualEscalation(id) => manual.remove(id),
-                    Id::Responder(hash, receiver) => responders.remove(*hash, receiver),
+                    Id::HandPage(id) => hand_pages.remove(id),
                     Id::ShortenedSilence(_) => has_removed_silence.set(true),
                     // These have no index.
                     Id::Count(..)
                     | Id::Handoff(_)
                     | Id::Heartbeat(..)
                     | Id::Notice(..)
+                    | Id::Responder(..)
                     | Id::Sender(..) => {}
                 }
             }
@@ -528,11 +506,7 @@ impl OnCallStore {
         match content {
             Content::Override(replacement) => self.overrides.insert(replacement.clone()),
             Content::ManualEscalation(request) => self.manual.insert(request),
-            Content::Responder(responder) => {
-                if let Id::Responder(hash, receiver) = id {
-                    self.responders.insert(*hash, receiver, *responder);
-                }
-            }
+            Content::HandPage(page) => self.hand_pages.insert(page),
             Content::Acknowledgement(_)
             | Content::AcknowledgedFiring(_)
             | Content::Count(_)
@@ -540,6 +514,7 @@ impl OnCallStore {
             | Content::Heartbeat(_)
             | Content::Message(_)
             | Content::Notice
+            | Content::Responder(_)
             | Content::Sender(_)
             | Content::ShortenedSilence(_)
             | Content::Unknown => {}

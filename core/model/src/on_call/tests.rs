@@ -81,7 +81,7 @@ fn overrides_group_counts_and_failed_jobs_in_format_1_are_read_and_expire() {
         [0, 10, 20].map(at)
     );
     let count = records.count("chat", 7).expect("a count");
-    assert_eq!([5, 6].map(|own| count.group_start(at(own))), [2, 6].map(at));
+    assert_eq!([5, 6].map(|own| count.start(Per::Group, at(own))), [2, 6].map(at));
     let job = records.get(&Id::Heartbeat("job".into(), None)).map(|record| &record.content);
     assert_eq!(
         job,

@@ -137,9 +137,6 @@ impl Engine {
 
     fn publish_record(&mut self, now: Now, changed: &Changed) {
         let Some(record) = self.records.get(&changed.id) else { return };
-        if matches!(changed.id, record::Id::Responder(..)) {
-            self.nflog.set_responders(self.records.responders());
-        }
         let key = changed.id.encode();
         let entry = record.encode();
         self.on_call.on_changed(now, self.state.config(), &self.records, changed, &record.content);

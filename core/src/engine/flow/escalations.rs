@@ -1,19 +1,22 @@
 //! Acknowledgements and escalations.
 
-use alloc::{boxed::Box, string::ToString as _, vec::Vec};
+use alloc::{boxed::Box, string::ToString as _, sync::Arc, vec::Vec};
 
 use campana_base::{id::GroupId, time::Now};
 use campana_config::Receiver;
 use campana_dispatch::{
     dispatcher,
-    on_call::{Selection, acknowledge, escalate, submissions},
+    on_call::{Selection, acknowledge, escalate, hand_pages, submissions},
     pipeline::Flush,
     submission::Submission,
 };
 use campana_gossip::Source;
 use campana_model::{
     nflog,
-    on_call::{AcknowledgementDraft, AcknowledgementError, Escalated, EscalationDraft, record},
+    on_call::{
+        AcknowledgementDraft, AcknowledgementError, Escalated, EscalatedStep, EscalationDraft,
+        EscalationError, record,
+    },
 };
 use campana_snapshot::request::{RequestError, Response};
 use campana_storage::history::audit::ACKNOWLEDGE;
@@ -40,13 +43,32 @@ impl Engine {
         {
             return Ok(Handled::Journaled(Ok(earlier), "the form was applied"));
         }
-        let created = acknowledge::create(now.wall, draft, &mut self.state, &mut self.records);
-        let new = created.map_err(|error| match error {
-            AcknowledgementError::NoAlerts => RequestError::NothingToAcknowledge,
-            error => RequestError::Invalid(error.to_string()),
-        })?;
+        let id = self.request_id(draft);
+        let mut cx = self.parts(now).cx;
+        let created = acknowledge::create(&mut cx, id, draft);
+        let open_pages = hand_pages::passed_over(&cx, draft);
+        let new = match created {
+            Ok(new) => new,
+            Err(AcknowledgementError::NoAlerts) if open_pages.is_empty() => {
+                return Err(RequestError::NothingToAcknowledge);
+            }
+            Err(AcknowledgementError::NoAlerts) => {
+                return Err(RequestError::OnlyPagesMatch(open_pages));
+            }
+            Err(error) => return Err(RequestError::Invalid(error.to_string())),
+        };
         self.auditor.on_acknowledgement_changed(ACKNOWLEDGE, &new);
-        Ok(Handled::Journaled(Ok(Response::Acknowledged(new.id)), "the alerts were acknowledged"))
+        let response = if open_pages.is_empty() {
+            Response::Acknowledged(new.id)
+        } else {
+            Response::AcknowledgedWithoutPages { id: new.id, open_pages }
+        };
+        Ok(Handled::Journaled(Ok(response), "the alerts were acknowledged"))
+    }
+
+    /// Returns the ID of the form that has sent a request, or else a new one.
+    fn request_id(&mut self, draft: &AcknowledgementDraft) -> Arc<str> {
+        draft.submission.as_ref().map_or_else(|| self.state.next_id(), |form| form.id.clone())
     }
 
     pub(in crate::engine) fn expire_acknowledgement(&mut self, now: Now, id: &str) -> Handled {
@@ -68,30 +90,68 @@ impl Engine {
         now: Now,
         draft: &EscalationDraft,
     ) -> Result<Handled, RequestError> {
-        let alerts = &draft.selection;
-        if let Some(earlier) =
-            submissions::screen_alerts(now.wall, alerts, &self.state, &self.records)?
+        let EscalationDraft { selection, receiver } = draft;
+        // A page leaves the acknowledgements alone, so a new one does not outdate its form.
+        if receiver.is_none()
+            && let Some(earlier) =
+                submissions::screen_alerts(now.wall, selection, &self.state, &self.records)?
         {
             return Ok(Handled::Journaled(Ok(earlier), "the form was applied"));
         }
-        let id =
-            alerts.submission.as_ref().map_or_else(|| self.state.next_id(), |form| form.id.clone());
-        let created = escalate::create(&mut self.parts(now).cx, id, draft);
-        let escalate::Created { record, steps, ended } =
-            created.map_err(RequestError::Escalation)?;
-        self.auditor.on_escalated(&record);
+        let id = self.request_id(selection);
+        let mut open_pages = hand_pages::passed_over(&self.parts(now).cx, selection);
+        let escalated = match receiver {
+            Some(receiver) => self.page_for_alerts(now, &id, selection, receiver),
+            None => self.make_step_due(now, id, selection),
+        };
+        let (id, steps) = match escalated {
+            Ok(escalated) => escalated,
+            Err(EscalationError::NoAlerts) if !open_pages.is_empty() => {
+                return Err(RequestError::OnlyPagesMatch(open_pages));
+            }
+            Err(error) => return Err(RequestError::Escalation(error)),
+        };
+        open_pages.retain(|other| *other != id);
+        let response = Response::Escalated(Box::new(Escalated { id, steps, open_pages }));
+        Ok(Handled::Journaled(Ok(response), "the alerts were escalated"))
+    }
+
+    /// Returns the ID of the page, and whom it reaches.
+    fn page_for_alerts(
+        &mut self,
+        now: Now,
+        uuid: &str,
+        selection: &AcknowledgementDraft,
+        receiver: &Arc<str>,
+    ) -> Result<(Arc<str>, Vec<EscalatedStep>), EscalationError> {
+        let copied = escalate::page(&mut self.parts(now).cx, uuid, selection, receiver)?;
+        let hand_pages::Copied { page, steps } = copied;
+        self.auditor.on_escalated(&page.id, &selection.matcher_sets, Some(receiver));
+        self.raise_page(now, &page.id);
+        Ok((page.id.clone(), steps))
+    }
+
+    /// Returns the ID of the manual escalation, and the steps that it has made due.
+    fn make_step_due(
+        &mut self,
+        now: Now,
+        id: Arc<str>,
+        selection: &AcknowledgementDraft,
+    ) -> Result<(Arc<str>, Vec<EscalatedStep>), EscalationError> {
+        let created = escalate::create(&mut self.parts(now).cx, id, selection)?;
+        let escalate::Created { record, steps, ended } = created;
+        self.auditor.on_escalated(&record.id, &record.matcher_sets, None);
         for acknowledgement in &ended {
             self.auditor
                 .on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, acknowledgement);
         }
-        let response = Response::Escalated(Box::new(Escalated { id: record.id.clone(), steps }));
-        Ok(Handled::Journaled(Ok(response), "the alerts were escalated"))
+        Ok((record.id.clone(), steps))
     }
 
     /// Merges a recorded on-call record, as if a peer had sent it.
     pub(crate) fn replay_record(&mut self, now: Now, key: &nflog::Key, entry: &nflog::Entry) {
         self.merge_entry(now, key.clone(), entry.clone(), Source::Stream);
-        // History does not record the counts and responders that a manual escalation starts.
+        // History does not record the counts that a manual escalation starts.
         let stored = record::Id::decode(key).and_then(|id| self.records.get(&id));
         let content = stored.map(|record| record.content.clone());
         if let Some(record::Content::ManualEscalation(escalation)) = content {
@@ -119,7 +179,7 @@ impl Engine {
         let config = self.state.config().clone();
         for _ in 0..FLUSHES_PER_CALL_MAX {
             let Parts { mut cx, on_call, .. } = self.parts(now);
-            let Some(id) = on_call.pop_due(&mut cx.state, cx.records) else { break };
+            let Some(id) = on_call.pop_due(&mut cx.state) else { break };
             self.check_held_members(now, id);
             let Parts { mut cx, on_call, .. } = self.parts(now);
             // The group's own flush is due and will send the steps. If they were submitted here,

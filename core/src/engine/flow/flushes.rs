@@ -72,7 +72,7 @@ impl Engine {
         let lacks_only_integrations = is_empty && !flush.alerts.is_empty();
         if lacks_only_integrations
             && !flush.route.labels.is_empty()
-            && on_call::escalates(state, cx.records, id)
+            && on_call::escalates(state, id)
         {
             // The receiver sends nothing itself, but its escalation steps need the route's labels,
             // which this renders.

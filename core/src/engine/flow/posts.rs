@@ -154,6 +154,9 @@ impl Engine {
             }
         }
         self.state.recycle(known);
+        if let Some(starts) = self.state.take_reposted() {
+            self.begin_new_firings(now, starts);
+        }
         if !refired.is_empty() {
             self.check_refired(now, &refired);
         }
@@ -189,7 +192,7 @@ impl Engine {
         self.state.align_groups(now, id, starts_at, refires);
         let state = &mut self.state.lend(now);
         if refires {
-            self.on_call.on_refired(state, &self.records, id);
+            self.on_call.on_refired(state, id);
             self.notifier.withheld_mut().on_new(state, id);
         } else if !self.notifier.withheld_mut().is_empty() {
             self.notifier.withheld_mut().on_confirmed(state, id);
@@ -302,7 +305,8 @@ impl Engine {
         self.notifier.is_settled() && !self.replication.cluster().is_some_and(Cluster::is_behind)
     }
 
-    /// Begins new firings of alerts that started again after a time in which no member ran.
+    /// Begins new firings of alerts that started again without an end: after a time in which no
+    /// member ran, or while a single post lingered.
     #[cold]
     pub(in crate::engine) fn begin_new_firings(
         &mut self,

@@ -13,8 +13,7 @@ pub(super) fn duty(
     is_step: bool,
 ) -> Option<Duty> {
     let now = cx.now.wall;
-    let responders = cx.log.responders_of(key);
-    let schedule = cx.config.step_schedule(cx.records, cx.now.wall).with(&responders);
+    let schedule = cx.config.step_schedule(cx.records, cx.now.wall);
     if schedule.schedules.is_empty() {
         return None;
     }

@@ -436,6 +436,7 @@ impl History {
             Id::AcknowledgedFiring(hash, id) => (*hash, id),
             Id::Count(..)
             | Id::Handoff(_)
+            | Id::HandPage(_)
             | Id::Heartbeat(..)
             | Id::Message(_)
             | Id::Notice(..)

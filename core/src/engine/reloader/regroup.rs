@@ -125,7 +125,7 @@ impl Regroup {
         state.continue_from(&view, groups);
         let old = state.replace_config(config.clone());
         state.rebuild_inhibitor(&old);
-        let changes = if config.tree.groups_as(&old.tree) {
+        let changes = if state.groups_alike(&config.tree, &old.tree) {
             None
         } else {
             let before = state.group_states(now, &old);
@@ -162,7 +162,7 @@ impl Reloader {
         config: &Config,
         batch_size: usize,
     ) -> bool {
-        let needs_rebuild = !config.tree.groups_as(&state.config().tree)
+        let needs_rebuild = !state.groups_alike(&config.tree, &state.config().tree)
             || config.inhibit_rules != state.config().inhibit_rules;
         needs_rebuild && state.alerts().len().max(log.entries().len()) > batch_size
     }

@@ -50,7 +50,7 @@ impl Budget {
                 |name| extensions.schedules.candidates(name).map(|it| integrations(it)).max();
             named.map(|it| integrations(it) + person(it).unwrap_or(0)).sum()
         };
-        let counts: Vec<usize> = config.tree.iter().map(count).collect();
+        let counts: Vec<usize> = config.tree.all().iter().map(count).collect();
         let (mut groups, mut routes, mut bytes) = (BTreeSet::new(), Vec::new(), 0);
         for alert in script.firing_alerts() {
             routes.clear();

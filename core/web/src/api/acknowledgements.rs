@@ -59,8 +59,7 @@ pub(super) fn collect(view: &View, now: Timestamp, page: &mut Page) {
         for (id, entry) in view.alerts.iter().map(|(id, entry)| (AlertId(id), entry)) {
             if view.acknowledgement(entry, now).is_some() {
                 acknowledged += 1;
-            } else if let Some(last) =
-                view.escalation_steps(id, entry, now).iter().rfind(|step| !step.is_responder)
+            } else if let Some(last) = view.escalation_steps(id, entry, now).last()
                 && !view.is_escalation_muted(id, entry, now)
             {
                 *if last.due_at > now { &mut pending } else { &mut exhausted } += 1;

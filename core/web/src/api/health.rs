@@ -18,7 +18,7 @@ pub(crate) const HEALTH_SERIES_MAX: usize = 1000;
 
 /// Lists the integrations of all receivers in use, in configuration order.
 pub(super) fn health(view: &View, now: Timestamp) -> String {
-    let used = view.config.receivers.iter().filter(|receiver| receiver.used);
+    let used = view.receivers_in_use();
     let mut json = Json::new(Escape::Separators);
     json.list(used.flat_map(|receiver| view.health_of(receiver)), |json, (slot, health)| {
         json.object(|json| write(json, &slot, &health, now));

@@ -3,11 +3,12 @@
 use alloc::{
     format,
     string::{String, ToString as _},
+    sync::Arc,
 };
 
 use campana_base::json::{Escape, Json};
 use campana_model::{
-    on_call::Escalated,
+    on_call::{Escalated, Paged},
     silence::{Id, SetError},
 };
 use campana_snapshot::request::{RequestError, RequestResult, Response};
@@ -49,9 +50,14 @@ impl Site {
             | Response::AlreadyEnded
             | Response::BeatAccepted
             | Response::OverrideEnded
+            | Response::PageResolved
             | Response::SilenceExpired => api(Http::empty(200)),
             Response::ReportFaulted(fault) => api(Http::message(400, &fault)),
             Response::Acknowledged(id) => api(created("acknowledgementID", &id)),
+            Response::AcknowledgedWithoutPages { id, open_pages } => {
+                api(acknowledged_without_pages(&id, &open_pages))
+            }
+            Response::Paged(page) => api(paged(&page)),
             Response::Escalated(it) => api(Http::json(200, escalated(&it))),
             Response::OverrideCreated(id) => api(created("overrideID", &id)),
             Response::SilenceStored(id) => api(created("silenceID", &id.0)),
@@ -100,6 +106,31 @@ fn created(key: &'static str, id: &str) -> Http {
     Http::json(200, json.text)
 }
 
+fn acknowledged_without_pages(id: &str, open_pages: &[Arc<str>]) -> Http {
+    let mut json = Json::new(Escape::Separators);
+    json.object(|json| {
+        json.text("acknowledgementID", id);
+        write_open_pages(json, open_pages);
+    });
+    Http::json(200, json.text)
+}
+
+fn write_open_pages(json: &mut Json, ids: &[Arc<str>]) {
+    if !ids.is_empty() {
+        json.texts("openPages", ids.iter().map(|id| &**id));
+    }
+}
+
+fn paged(page: &Paged) -> Http {
+    let mut json = Json::new(Escape::Separators);
+    json.object(|json| {
+        json.text("pageID", &page.id);
+        json.text("receiver", &page.receiver);
+        page.person.iter().for_each(|person| json.text("person", person));
+    });
+    Http::json(200, json.text)
+}
+
 fn escalated(it: &Escalated) -> String {
     let mut json = Json::new(Escape::Separators);
     json.object(|json| {
@@ -112,6 +143,7 @@ fn escalated(it: &Escalated) -> String {
                 step.person.iter().for_each(|it| json.text("person", it));
             });
         });
+        write_open_pages(json, &it.open_pages);
     });
     json.text
 }

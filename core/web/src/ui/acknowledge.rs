@@ -173,9 +173,6 @@ fn reaches<'a>(
     move |&(id, entry)| {
         let mut leads_there =
             |first: &Arc<str>| *known.entry(first.clone()).or_insert_with(|| search(first));
-        if cx.view.responders_of(entry).any(&mut leads_there) {
-            return true;
-        }
         cx.view.routes(id, entry).iter().map(|it| &config.tree.route(*it).receiver).any(|source| {
             let mut steps = on_call::configured_steps(cx, source, &entry.alert.labels);
             leads_there(source) || steps.any(|step| leads_there(&step.receiver))

@@ -57,7 +57,6 @@ pub(super) fn step_reason(cx: Context<'_>, entry: &Entry, step: &DueStep) -> Opt
     match cx.view.schedule(cx.now).request_of(entry.nflog_hash, step) {
         _ if step.is_first() => None,
         Some(it) => Some(format!("escalated by {}", short(&it.created_by, NAME_MAX))),
-        _ if step.is_responder => Some("paged by hand".to_string()),
         _ if step.is_repeat => Some("repeated escalation".to_string()),
         _ => Some(format!("escalation step after {}", brief(step.after))),
     }

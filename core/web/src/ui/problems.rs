@@ -183,7 +183,7 @@ impl GroupingLabels {
 }
 
 fn names(view: &View, routes: &[RouteId]) -> Names {
-    let tree = view.config.tree.iter().as_slice();
+    let tree = view.config.tree.all();
     let mut common: Option<Vec<Arc<str>>> = None;
     // Skip routes that a reload has removed.
     for route in routes.iter().filter_map(|id| tree.get(id.0 as usize)) {
@@ -405,7 +405,7 @@ impl Muted {
         let mut bits = Vec::new();
         let groups = || cx.view.groups.iter().map(|(_, group)| group);
         // The groups of a route share its intervals, so each route is checked only once.
-        let tree = cx.view.config.tree.iter();
+        let tree = cx.view.config.tree.all().iter();
         let muted: Vec<bool> =
             tree.map(|route| !cx.view.config.muted_by(route, cx.now).is_empty()).collect();
         if !muted.contains(&true) {

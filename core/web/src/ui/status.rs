@@ -306,7 +306,7 @@ fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
 }
 
 fn tree(cx: Context<'_>, matched: &[RouteId]) -> Markup {
-    let count = cx.view.config.tree.iter().count();
+    let count = cx.view.config.tree.all().len();
     if count > DIAGRAM_ROUTES_MAX {
         return html! {
             p { "The tree has " (count) " routes, too many to display; "

@@ -71,8 +71,7 @@ fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, recei
         return false;
     }
     let is_pending = |key: &Key| has(cx.log.pending_alerts(key), hash);
-    let responders = cx.records.responders().of(hash).map(|(responder, _)| responder);
-    let steps = config.extensions().steps.named(source).iter().chain([source]).chain(responders);
+    let steps = config.extensions().steps.named(source).iter().chain([source]);
     steps.filter(|step| cx.leads_to(step, receiver)).any(|step| {
         let selected = cx.schedule().roster().selected(step, cx.state.now.wall);
         let mut channels = selected.chain((step != source).then_some(step));
@@ -80,16 +79,14 @@ fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, recei
     })
 }
 
-/// Returns the `on_call` receivers of a route and of some `responders` that select a person's
-/// `channel` `at` a time.
+/// Returns the `on_call` receivers of a route that select a person's `channel` `at` a time.
 pub(crate) fn selecting(
     cx: &Context<'_>,
     route: &Route,
-    responders: &[Arc<str>],
     channel: &str,
     at: Timestamp,
 ) -> Vec<Arc<str>> {
-    let all = cx.state.config.recipients([route]).with_responders(responders).list(cx.at(at));
+    let all = cx.state.config.recipients([route]).list(cx.at(at));
     let own = all.filter(|found| found.path == Path::OnCall && **found.name == *channel);
     own.map(|found| found.origin.clone()).collect()
 }

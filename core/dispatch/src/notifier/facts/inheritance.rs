@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     context::Context,
-    notification_log::{INTEGRATION_IS_GONE, Inheritance, is_same_integration, keys_of},
+    notification_log::{INTEGRATION_IS_GONE, Inheritance, is_same_integration, keys_of, routes_to},
 };
 
 const NOT_ROUTED: &str = "it is now routed to no integration";
@@ -56,7 +56,7 @@ impl<'c> HeldPage<'_, 'c> {
         let Self { key, firing, .. } = *self;
         let config = cx.state.config;
         let routes = firing.routes.iter().copied();
-        let own = cx.log.routes_to(&cx.state, (firing.hash, &firing.labels), routes.clone(), key);
+        let own = routes_to(config, routes.clone(), key);
         let receiver = config.receiver(&key.receiver).filter(|own| !own.integrations.is_empty());
         if own.is_empty() || receiver.is_none() {
             // Its route has another receiver now, or has lost a step. The other routes take over
@@ -84,13 +84,12 @@ impl<'c> HeldPage<'_, 'c> {
         &self,
         cx: &Context<'c>,
         route: &'c Route,
-        responders: &[Arc<str>],
         since: Timestamp,
     ) -> Option<Vec<Heir<'c>>> {
         let config = cx.state.config;
         let Key { receiver: channel, group_key, .. } = self.key;
-        let mut teams = due::selecting(cx, route, responders, channel, since);
-        let schedule = cx.schedule().with(responders);
+        let mut teams = due::selecting(cx, route, channel, since);
+        let schedule = cx.schedule();
         if teams.is_empty() {
             // A reload has changed who was on call then.
             let schedules = &config.extensions().schedules;
@@ -121,14 +120,13 @@ impl<'c> HeldPage<'_, 'c> {
         if firing.routes.iter().all(|route| route.receiver == key.receiver) {
             return None;
         }
-        let responders = cx.records.responders().receivers([firing.hash]);
         let mut own = firing.routes.iter().filter(|route| firing.group_key(route) == key.group_key);
         let routes = own.clone().map(|route| &**route);
-        let recipients = cx.state.config.recipients(routes).with_responders(&responders);
+        let recipients = cx.state.config.recipients(routes);
         if recipients.notifies(&key.receiver, cx.now()) {
             return None;
         }
-        own.find_map(|route| self.heirs_by_handoff(cx, route, &responders, since))
+        own.find_map(|route| self.heirs_by_handoff(cx, route, since))
     }
 
     /// Decides which of the `heirs` get the page. `planned` are the keys that are about to inherit
@@ -230,9 +228,8 @@ impl<'c> HeldPage<'_, 'c> {
     /// the alert's routes notify now. A page that is about to move itself does not count: two pages
     /// whose receivers are swapped would otherwise both end.
     fn other_holders(&self, cx: &Context<'c>, planned: &[Key]) -> Vec<Heir<'c>> {
-        let responders = cx.records.responders().receivers([self.firing.hash]);
         let holds = |(route, key): &(&Route, Key)| {
-            let recipients = cx.state.config.recipients([*route]).with_responders(&responders);
+            let recipients = cx.state.config.recipients([*route]);
             key != self.key
                 && (planned.contains(key) || self.firing.has_page(cx, key))
                 && recipients.notifies(&key.receiver, cx.now())

@@ -131,11 +131,9 @@ pub(crate) fn is_muted(cx: &mut Context<'_>, labels: &Labels) -> bool {
 pub(crate) fn is_outside_hours(cx: &Context<'_>, page: &OldPage, routes: &[&Route]) -> bool {
     let config = cx.state.config;
     let receiver = &page.key.receiver;
-    let responders = cx.records.responders().receivers([page.copy.hash]);
     // The second test is for the page of a fallback receiver.
     let is_own = |route: &&&Route| {
-        config.recipients([**route]).with_responders(&responders).can_notify(receiver)
-            || cx.leads_to(&route.receiver, receiver)
+        config.recipients([**route]).can_notify(receiver) || cx.leads_to(&route.receiver, receiver)
     };
     let mut own = routes.iter().filter(is_own).peekable();
     own.peek().is_some() && own.all(|route| !config.muted_by(route, cx.state.now.wall).is_empty())

@@ -271,9 +271,8 @@ fn marks(cx: &Context<'_>, key: &Key, at: Timestamp) -> Vec<u64> {
     let Some(own) = destination(cx, key) else { return Vec::new() };
     let mut marks = Vec::from([own.fingerprint, group_mark(key, own)]);
     marks.extend(own.places.iter().map(|place| place_mark(key, *place)));
-    let responders = cx.log.responders_of(key);
     for route in cx.state.config.tree.routes_of(&key.group_key) {
-        let teams = due::selecting(cx, route, &responders, &key.receiver, at);
+        let teams = due::selecting(cx, route, &key.receiver, at);
         marks.extend(teams.iter().map(|on_call| team_mark(on_call)));
     }
     marks

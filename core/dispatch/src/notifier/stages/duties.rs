@@ -6,7 +6,7 @@ use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use campana_base::id::GroupId;
 use campana_integrations::NotificationAlert;
 use campana_model::{
-    alert::{self, firing},
+    alert::{self, Watch, firing},
     nflog::{Key, Notified, Pending, SkipReason, hashes::has},
     on_call::escalation::{DueStep, is_delivered},
 };
@@ -14,6 +14,7 @@ use campana_model::{
 use crate::{
     context::Context,
     delivery::Plan,
+    notification_log::keys_of,
     notifier::facts::{due, messages::is_acknowledged, missed, page::Duty},
     on_call::counts,
 };
@@ -51,15 +52,14 @@ impl Duties {
             entry: cx.log.get(key),
             pending: cx.log.pending(key),
         };
-        let responders = cx.responders(id);
-        let schedule = cx.schedule().with(&responders);
+        let schedule = cx.schedule();
         let notified_at = steps.entry.map(Notified::first_sent_at);
         let recipient_of = |source| schedule.recipient(Some(source), &key.receiver, notified_at);
         let own = recipient_of(&route.receiver);
         let of_twins =
             Vec::from_iter(twins.iter().map(|twin| (&twin.receiver, recipient_of(&twin.receiver))));
 
-        let recipients = cx.state.config.recipients(routes()).with_responders(&responders);
+        let recipients = cx.state.config.recipients(routes());
         let is_notified = || recipients.notifies(&key.receiver, cx.now());
         let mut duties = Self {
             is_step_receiver: routes().all(|route| route.receiver != key.receiver),
@@ -67,6 +67,8 @@ impl Duties {
             ..Self::default()
         };
         for copy in plan.notification.alerts.iter().filter(|copy| !copy.resolved) {
+            let is_lingering = copy.alert.timeout
+                && steps.stored(copy).is_some_and(|alert| alert.watch == Watch::Lingering);
             let recipients = of_twins.iter().map(|(source, recipient)| (*source, recipient));
             let due = recipients
                 .chain([(&route.receiver, &own)])
@@ -74,7 +76,8 @@ impl Duties {
                     cx.last_due(source, recipient, copy.hash, &copy.alert)
                 })
                 .max_by_key(|(due_at, _)| *due_at)
-                .filter(|(_, step)| !steps.is_obsolete(copy, step));
+                .filter(|(_, step)| !steps.is_obsolete(copy, step))
+                .filter(|(_, step)| !(is_lingering && steps.has_reached_somebody(copy, step)));
             let overdue = due
                 .as_ref()
                 .filter(|(due_at, _)| !is_delivered(steps.entry, copy.hash, *due_at))
@@ -88,6 +91,8 @@ impl Duties {
                 Duty::Elsewhere
             } else if overdue.is_some() && !is_postponed {
                 Duty::Step
+            } else if is_lingering && !steps.is_pending(copy) {
+                Duty::Waiting
             } else if !duties.is_step_receiver {
                 Duty::Open
             } else if is_postponed || (due.is_none() && !steps.outlasts_count(copy)) {
@@ -179,10 +184,12 @@ impl Duties {
     }
 }
 
-/// Returns whether even a first notification gives way to an acknowledgement: a call that takes
-/// turns, and the retry after a failed receipt.
+/// Returns whether even a first notification gives way to an acknowledgement: a page by hand, a call
+/// that takes turns, and the retry after a failed receipt.
 pub(crate) fn yields_to_acknowledgement(cx: &Context<'_>, key: &Key, hash: u64) -> bool {
-    cx.state.config.queues_calls(key) || missed::failed_at(cx, key, hash).is_some()
+    cx.records.hand_pages().of_alert(hash).is_some()
+        || cx.state.config.queues_calls(key)
+        || missed::failed_at(cx, key, hash).is_some()
 }
 
 /// The evidence about the steps of one group at one integration.
@@ -201,6 +208,23 @@ impl Steps<'_> {
     fn is_obsolete(&self, copy: &NotificationAlert, step: &DueStep) -> bool {
         step.since >= self.cx.state.downtime.resumed_at()
             && self.stored(copy).is_some_and(|alert| self.is_resolved_by_peers(alert))
+    }
+
+    /// Returns whether a step of a single post has had its effect: somebody has got it in the first
+    /// round, and it is not pending here. Any further round or handoff would page for an alert that
+    /// only keeps its incident open.
+    fn has_reached_somebody(&self, copy: &NotificationAlert, step: &DueStep) -> bool {
+        let Self { cx, key, source, .. } = *self;
+        let config = cx.state.config;
+        let schedules = &config.extensions().schedules;
+        let channels = cx.log.used_channels(config, source, &key.group_key).into_iter();
+        let selectable = channels.filter(|name| schedules.leads_to(&step.receiver, name));
+        let names = selectable.chain([&step.receiver]);
+        let mut keys = names.flat_map(|name| keys_of(config.receiver(name), key.group_key.clone()));
+        let is_next_round = step.is_repeat && step.receiver == *source;
+        !self.is_pending(copy)
+            && (is_next_round
+                || keys.any(|key| is_delivered(cx.log.get(&key), copy.hash, step.first_due_at())))
     }
 
     /// Returns whether an overdue step waits for the state of the peers, or for a post.

@@ -58,9 +58,7 @@ fn add_on_call(cx: &Context<'_>, open: &Open, plan: &Plan, may_be_step: bool, ne
     let group = open.group.filter(|id| needs_route && cx.has_group(*id, &plan.log_key));
     let group = group.and_then(|id| cx.state.groups.get(id));
     let source = group.map(|group| &config.tree.route(group.route).receiver);
-    let hashes = plan.notification.alerts.iter().map(|copy| copy.hash);
-    let responders = cx.records.responders().receivers(hashes);
-    let steps = cx.schedule().with(&responders);
+    let steps = cx.schedule();
     add_escalation(cx, steps, plan, if may_be_step { source } else { None }, news);
     if !schedules.is_empty() {
         news.duty = duty(steps, plan, source).map(Arc::new);
@@ -81,6 +79,10 @@ fn add_escalation<'a>(
     for copy in plan.notification.alerts.iter().filter(|copy| !copy.resolved) {
         if let Some(active) = cx.records.acknowledgements().active(copy.hash, now) {
             news.acknowledged.push((copy.hash, active.created_by.clone()));
+        }
+        if let Some(page) = cx.records.hand_pages().of_alert(copy.hash) {
+            let request = (page.created_at, page.created_by.clone(), page.text.clone());
+            news.request = news.request.take().max(Some(request));
         }
         let Some(source) = source else { continue };
         if !news.is_new(copy) {

@@ -111,11 +111,10 @@ fn is_step(cx: &Context<'_>, key: &Key, alert: &alert::Entry) -> bool {
     if !is_route_receiver {
         return true;
     }
-    // A receiver can also be a step or a responder, and has then had its first page.
+    // A receiver can also be a step, and has then had its first page.
     let escalations = cx.state.config.extensions().steps.escalations(&key.receiver);
     let mut steps = escalations.iter().flat_map(|escalation| &escalation.steps);
-    (steps.any(|step| step.receiver == key.receiver)
-        || cx.is_responder([alert.nflog_hash], &key.receiver))
+    steps.any(|step| step.receiver == key.receiver)
         && has(cx.log.pending_alerts(key), alert.nflog_hash)
         && cx.log.get(key).is_some_and(|entry| entry.fires(alert.nflog_hash))
 }

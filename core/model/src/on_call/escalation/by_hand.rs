@@ -1,4 +1,4 @@
-//! The steps that manual escalations make due, add or skip, and the request behind a step.
+//! The steps that manual escalations make due or skip, and the request behind a step.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{ops::RangeInclusive, time::Duration};
@@ -9,7 +9,7 @@ use super::{Count, DueStep, Schedule};
 use crate::{
     alert::{Alert, Entry},
     nflog::hashes::sorted,
-    on_call::{Escalation, ManualEscalation, manual::Move},
+    on_call::{Escalation, ManualEscalation, Per, manual::Move},
 };
 
 /// How far an alert has come in one escalation, as [positions](Move).
@@ -53,7 +53,7 @@ impl<'a> Schedule<'a> {
             for escalation in self.escalations.matching(source, &alert.labels) {
                 let progress = match count.since {
                     Some(since) => self.progress(hash, (count, since), escalation),
-                    None if escalation.is_per_group => {
+                    None if escalation.per == Per::Group => {
                         self.progress_of_group(source, group(), escalation)
                     }
                     None => Progress::default(),
@@ -81,34 +81,17 @@ impl<'a> Schedule<'a> {
         if manual.is_empty() {
             return None;
         }
-        if step.is_responder {
-            let requests = manual.since(hash, Timestamp::EPOCH).map(|(_, request)| &**request);
-            let own = requests.filter(|request| request.receiver.as_ref() == Some(&step.receiver));
-            return own.max_by_key(|request| (request.at, &request.id));
-        }
         let counts = self.records.counts(hash).filter_map(|(_, count, _)| {
             let own = self.start(hash, count.since?);
-            Some([Some((hash, own)), count.inherited(own).map(|moved| (moved.alert, moved.to))])
+            Some([
+                Some((hash, own)),
+                count.inherited(Per::Group, own).map(|moved| (moved.alert, moved.to)),
+            ])
         });
         let all = counts.flatten().flatten().flat_map(|(alert, start)| manual.since(alert, start));
         let own = all.filter(|(moved, _)| moved.to == step.position);
         let requests = own.map(|(_, request)| &**request);
         requests.max_by_key(|request| (request.at, &request.id)).filter(|_| !step.is_first())
-    }
-
-    /// Returns a step for each active responder of an alert. Like the page of a person on call, it
-    /// is due again when an acknowledgement ends.
-    pub fn responder_steps(&self, hash: u64) -> impl Iterator<Item = DueStep> {
-        let all = self.records.responders().of(hash);
-        all.filter(|(_, responder)| responder.is_active()).map(move |(receiver, responder)| {
-            let since = self.start(hash, responder.added_at);
-            let due_at = if self.is_call_for_help(hash, since) {
-                since.min(responder.added_at)
-            } else {
-                since
-            };
-            DueStep { due_at, is_responder: true, ..DueStep::new(receiver, since, Duration::ZERO) }
-        })
     }
 
     /// Returns whether a manual escalation has ended the acknowledgement that lasted `until` a
@@ -126,7 +109,8 @@ impl<'a> Schedule<'a> {
         step: &DueStep,
     ) -> bool {
         let manual = self.records.manual_escalations();
-        let inherited = count.inherited(start).map(|moved| manual.since(moved.alert, moved.to));
+        let inherited =
+            count.inherited(Per::Group, start).map(|moved| manual.since(moved.alert, moved.to));
         manual.since(hash, start).chain(inherited.into_iter().flatten()).any(|(moved, request)| {
             moved.passes(step.position) && self.pages_only(&step.receiver, &request.created_by)
         })

@@ -124,7 +124,6 @@ impl OnCallStore {
             let (evidence, stopped_at) = (Evidence::Ended(end), downtime.start);
             self.update_acknowledgements(now, hash, evidence, &(stopped_at..Timestamp::MAX));
             self.update_messages(now, hash, evidence, |_, _, message| message.as_of < stopped_at);
-            self.update_responders(now, hash, evidence, |_, added| added.added_at < stopped_at);
         }
     }
 
@@ -149,7 +148,7 @@ fn join(now: Timestamp, own: &Record, theirs: &Record, downtime: &Range<Timestam
     match (&own.content, &theirs.content) {
         (Content::Count(own), Content::Count(other)) => join_counts(now, *own, *other, downtime),
         // An unreadable version must not stop an escalation.
-        (Content::Count(_), _) => Join::OwnStays,
+        (Content::Count(_), _) | (Content::HandPage(_), Content::Unknown) => Join::OwnStays,
         // A peer that has read the same reply later must not bring its acknowledgement back.
         (Content::Acknowledgement(_), _) if has_ended_same_reply(own, theirs) => {
             merged(own.content.clone())
@@ -165,9 +164,9 @@ fn join(now: Timestamp, own: &Record, theirs: &Record, downtime: &Range<Timestam
         (Content::AcknowledgedFiring(own), Content::AcknowledgedFiring(other)) => {
             merged(Content::AcknowledgedFiring(max_by_key(*own, *other, |end| end.rank())))
         }
-        // The end of an earlier firing must not undo a later request.
-        (Content::Responder(own), Content::Responder(other)) => {
-            merged(Content::Responder(max_by_key(*own, *other, |responder| responder.rank())))
+        // Each member may have ended other alerts of a page.
+        (Content::HandPage(own), Content::HandPage(other)) => {
+            merged(Content::HandPage(Arc::new(own.merge(other))))
         }
         // Each version replaces the whole record, or one of the two is unreadable. The engine
         // merges the signs of its heartbeats itself, with `Sign::merge`.
@@ -175,6 +174,7 @@ fn join(now: Timestamp, own: &Record, theirs: &Record, downtime: &Range<Timestam
             Content::Acknowledgement(_)
             | Content::AcknowledgedFiring(_)
             | Content::Handoff(..)
+            | Content::HandPage(_)
             | Content::Heartbeat(_)
             | Content::ManualEscalation(_)
             | Content::Message(_)

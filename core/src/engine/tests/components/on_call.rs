@@ -63,10 +63,7 @@ escalations: [{receiver: hook, steps: [{after: 1m, receiver: lead}]}]",
     let mut rig = (OnCall::default(), state, OnCallStore::default());
     assert_eq!(evaluate(&mut rig, 2, id, true), [0]);
     assert_eq!(rig.0.deadline(at(0)).map(|it| it.at), Some(at(62).instant));
-    assert_eq!(
-        [61, 62].map(|now| rig.0.pop_due(&mut rig.1.lend(at(now)), &rig.2)),
-        [None, Some(id)]
-    );
+    assert_eq!([61, 62].map(|now| rig.0.pop_due(&mut rig.1.lend(at(now)))), [None, Some(id)]);
     assert_eq!(evaluate(&mut rig, 62, id, false), [1]);
     assert!(rig.0.deadline(at(0)).is_none());
 }

@@ -303,7 +303,7 @@ impl<'a> Selection<'a> {
     }
 
     pub(super) fn totals(&self, cx: Context<'_>) -> Totals {
-        let receivers = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
+        let receivers = cx.view.receivers_in_use();
         let mut integrations = receivers.flat_map(|receiver| &receiver.integrations);
         let mut totals = Totals {
             alerts: BTreeSet::from_iter(self.episodes.iter().map(|episode| episode.alert)).len(),

@@ -157,7 +157,7 @@ impl<'a> Row<'a> {
 }
 
 pub(super) fn section(cx: Context<'_>) -> Markup {
-    let used = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
+    let used = cx.view.receivers_in_use();
     let mut rows = Vec::from_iter(used.map(|it| Row::of(cx, it)));
     rows.sort_by_key(|row| !row.needs_attention(cx));
     let has_peers = cx

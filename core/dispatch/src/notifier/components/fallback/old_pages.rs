@@ -17,14 +17,14 @@ impl Fallbacks {
     /// Returns the keys of the fallback receivers behind a key, and of those behind them.
     pub(crate) fn keys_behind(&self, cx: &Context<'_>, key: &Key) -> BTreeSet<Key> {
         let mut found = BTreeSet::new();
-        let mut unvisited = Vec::from_iter(self.replacing(cx, key, cx.log.pending_alerts(key)));
+        let mut unvisited = Vec::from_iter(self.replacing(cx, key));
         while let Some(digest) = unvisited.pop() {
             let current = digest.current_receivers(cx);
             let all = [&current[..], &digest.former_receivers(cx, &current)].concat();
             for fallback in digest.keys(&all) {
                 // Two schedules can select the same person, so a key can lead back to itself.
                 if found.insert(fallback.clone()) {
-                    unvisited.extend(self.replacing(cx, &fallback, &[]));
+                    unvisited.extend(self.replacing(cx, &fallback));
                 }
             }
         }
@@ -38,7 +38,7 @@ impl Fallbacks {
         cx: &Context<'_>,
         page: &OldPage,
     ) -> Option<(Timestamp, Vec<OldPage>)> {
-        let digests = Vec::from_iter(self.replacing(cx, &page.key, &[page.copy.hash]));
+        let digests = Vec::from_iter(self.replacing(cx, &page.key));
         let after = digests.iter().map(|digest| digest.after).min()?;
         // The failed receipts were another receiver's, so the fallback gets its own attempts.
         let origin = match page.origin {
@@ -77,20 +77,15 @@ impl Fallbacks {
     }
 
     /// Returns the digests that replace the receiver of a key: its own, and those of the `on_call`
-    /// receivers that select it for that group or as responders of some alerts.
-    fn replacing<'a>(
-        &'a self,
-        cx: &Context<'_>,
-        key: &Key,
-        hashes: &[u64],
-    ) -> impl Iterator<Item = &'a Digest> {
+    /// receivers that select it for that group.
+    fn replacing<'a>(&'a self, cx: &Context<'_>, key: &Key) -> impl Iterator<Item = &'a Digest> {
         let own = self.digests.binary_search_by(|digest| digest.failed.cmp(&key.receiver)).ok();
         let own = own.map(|index| &self.digests[index]).filter(|own| own.watched.is_empty());
         let selects = |digest: &&Digest| {
             let mut selected = cx.schedule().roster().selected(&digest.failed, cx.state.now.wall);
             digest.group_key != key.group_key
                 && selected.any(|person| *person == key.receiver)
-                && cx.can_notify_for(key, hashes, &digest.failed)
+                && cx.can_notify_for(key, &digest.failed)
         };
         let watching = self.watching.iter().map(|index| &self.digests[*index]);
         own.into_iter().chain(watching.filter(selects))

@@ -281,7 +281,7 @@ fn watched<'a, 'p>(
     let roster = cx.schedule().roster();
     // The person may also be on call for other teams, or at another level. A page counts only if
     // its group can notify `failed`, and `failed` selects the person.
-    if !cx.can_notify_for(key, &pending.alerts, &failed.name) {
+    if !cx.can_notify_for(key, &failed.name) {
         return None;
     }
     let is_selected = |at| roster.selected(&failed.name, at).any(|person| *person == key.receiver);

@@ -127,8 +127,7 @@ fn is_outdated(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> boo
 /// Returns whether the recipient of a message is no longer on call, and a successor has been paged.
 fn is_handed_over(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> bool {
     let now = cx.state.now.wall;
-    let responders = cx.records.responders().receivers([alert.nflog_hash]);
-    let schedule = cx.schedule().with(&responders);
+    let schedule = cx.schedule();
     let recipient = &message.key.receiver;
     // That no page is due for the recipient does not prove a handoff: a member that has missed some
     // posts counts the steps from a later time, and finds none due either. So the roster has to

@@ -240,7 +240,7 @@ fn alert(cx: &Context<'_>, schedule: &str, person: &str, at: Timestamp) -> Notif
     NotificationAlert { alert, fingerprint, hash, resolved: false }
 }
 
-/// Returns the firing, unsuppressed alerts that a route, step or responder sends to a schedule.
+/// Returns the firing, unsuppressed alerts that a route or a step sends to a schedule.
 fn open_alerts<'a>(cx: &'a Context<'_>, schedule: &str) -> Vec<&'a alert::Entry> {
     let steps = cx.schedule();
     let tree = &cx.state.config.tree;
@@ -250,13 +250,13 @@ fn open_alerts<'a>(cx: &'a Context<'_>, schedule: &str) -> Vec<&'a alert::Entry>
     let may_reach =
         |route: &Route| steps.on_call_receivers(&route.receiver).any(|name| is_own(name));
     // By route ID, so that the steps of most alerts need not be looked at.
-    let candidates: Vec<bool> = tree.iter().map(may_reach).collect();
+    let candidates: Vec<bool> = tree.all().iter().map(may_reach).collect();
     let reaches = |entry: &alert::Entry| {
         let routes = entry.routes.iter().filter(|route| candidates[route.0 as usize]);
         routes.map(|route| &tree.route(*route).receiver).any(|source| {
             is_own(source)
                 || steps.configured(source, &entry.alert).any(|step| is_own(&step.receiver))
-        }) || steps.responder_steps(entry.nflog_hash).any(|step| is_own(&step.receiver))
+        })
     };
     let all = cx.state.alerts.iter().map(|(_, entry)| entry);
     all.filter(|entry| !entry.alert.is_resolved(steps.now) && entry.mark != Mark::Suppressed)
