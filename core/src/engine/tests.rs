@@ -14,6 +14,7 @@ mod receiver_tests;
 mod recorder;
 mod regroup;
 mod reload;
+mod responders;
 mod tasks;
 mod tracing;
 

@@ -220,11 +220,15 @@ fn released_old_pages_responders_and_senders_load_completely(executable: &Path) 
         assert_eq!(summaries, json!([["firing", "Short"], ["resolved", "Short"]]));
 
         let alerts = get(&program, "alerts");
-        let mut label_sets =
-            Vec::from_iter(alerts.as_array().expect("a list").iter().map(|alert| {
-                let labels = alert["labels"].as_object().expect("an object");
-                json!(Vec::from_iter(BTreeMap::from_iter(labels)))
-            }));
+        let (pages, alerts): (Vec<_>, Vec<_>) = (alerts.as_array().expect("a list").iter())
+            .partition(|alert| alert["labels"]["campana_page"].is_string());
+        let pages =
+            pages.iter().map(|page| json!([page["labels"]["alertname"], page["receivers"]]));
+        assert_eq!(Value::from_iter(pages), json!([["Down", [{"name": "network"}]]]));
+        let mut label_sets = Vec::from_iter(alerts.iter().map(|alert| {
+            let labels = alert["labels"].as_object().expect("an object");
+            json!(Vec::from_iter(BTreeMap::from_iter(labels)))
+        }));
         label_sets.sort_by_key(Value::to_string);
         assert_eq!(Value::from(label_sets), read_json(&release.join("teams.json")));
 

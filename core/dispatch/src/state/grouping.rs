@@ -112,6 +112,18 @@ impl State {
         }
     }
 
+    /// Flushes the group of an alert at once if that belongs to a page by hand and has resolved. A
+    /// copy has already waited for the flush of its original.
+    pub fn flush_resolved_page(&mut self, now: Now, id: AlertId) {
+        let entry = self.alerts.get(id).expect("it was just posted");
+        let tree = &self.config.tree;
+        if let Some(route) = entry.routes.first().filter(|route| tree.is_for_pages(**route))
+            && let Some(group) = self.groups.find(tree.route(*route), &entry.alert.labels)
+        {
+            self.groups.schedule_flush(group, now.instant);
+        }
+    }
+
     /// Returns whether an alert is missing from the group of one of its routes.
     #[inline]
     pub fn is_incomplete(&self, id: AlertId) -> bool {

@@ -134,8 +134,11 @@ impl Engine {
                 Transition::Renewed | Transition::Refired(_) => {
                     self.add_returned(now, &update, times.starts_at.at)
                 }
-                Transition::Resolved(_) => {
+                Transition::Resolved(earlier_end) => {
                     self.complete(now, id);
+                    if earlier_end.is_none() {
+                        self.state.flush_resolved_page(now, id);
+                    }
                     // Alertmanager creates a group for a repeated resolution and flushes it at
                     // once. That affects only a new alert later in the same post.
                     if self.state.alerts().get(id).is_some_and(|entry| entry.groups == 0) {

@@ -31,6 +31,7 @@ mod pushover;
 mod recipients;
 mod redials;
 mod reloads;
+mod replacements;
 mod responder;
 mod restart;
 mod restored;

@@ -139,3 +139,42 @@ fn the_failure_and_the_success_of_a_sender_are_read_and_written() {
     assert_eq!(content, Content::Sender(Some(expected.into())));
     assert_eq!(read(kind, hash, &[], &[]), Content::Sender(None));
 }
+
+#[test]
+fn the_timer_of_a_replaced_alert_is_read_and_written() {
+    let times = [("not-before", 0), ("replaced-since", 2), ("replaced-for", 3)];
+    let [since, own] = [2, 3].map(Timestamp::from_nanos);
+    let content = read("campana/escalation", "000000000000000a", &times, &[]);
+    let replaced = Some(GroupStart { since, own, moved: None });
+    assert_eq!(content, Content::Count(Count { replaced, ..Count::default() }));
+}
+
+#[test]
+fn a_page_by_hand_is_read_and_written_with_each_kind_of_end() {
+    use crate::on_call::hand_page::PageEndCause::*;
+    for (stored, cause) in [
+        (r#"{"resolved-by":"kim"}"#, ResolvedBy("kim".into())),
+        (r#""acknowledgement-ran-out""#, AcknowledgementRanOut),
+        (r#""unanswered""#, Unanswered),
+        (r#""original-resolved""#, OriginalResolved),
+        (r#""original-expired""#, OriginalExpired),
+    ] {
+        let alerts = format!(
+            r#"[{{"labels":{{"alertname":"A","campana_page":"x"}},"annotations":{{"comment":"help"}},"url":"http://p/","original":[10,11,2],"end":{{"at":3,"cause":{stored}}}}}]"#
+        );
+        let texts = [
+            ("receiver", "db"),
+            ("author", "ann"),
+            ("text", "help"),
+            ("selection", "0000000000000007"),
+            ("alerts", &alerts),
+        ];
+        let Content::HandPage(page) = read("campana/page-by-hand", "-", &[("created", 1)], &texts)
+        else {
+            panic!("it is unreadable");
+        };
+        assert_eq!((&*page.receiver, &*page.created_by, &*page.text), ("db", "ann", "help"));
+        assert_eq!(page.alerts[0].original.map(|original| original.hash), Some(10));
+        assert_eq!(page.end().map(|end| &end.cause), Some(&cause));
+    }
+}

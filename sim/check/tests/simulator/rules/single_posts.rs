@@ -3,7 +3,7 @@
 use campana_config::join_extensions;
 use serde_json::json;
 
-use super::{HOUR, Test, config, escalation::escalating, without_resolved};
+use super::{HOUR, Test, config, escalation::escalating, responds, without_resolved};
 
 /// Both steps come after the default `resolve_timeout` of five minutes.
 const STEPS: &str = "[{after: 10m, receiver: phone}, {after: 20m, receiver: lead}]";
@@ -25,16 +25,16 @@ impl Test {
 }
 
 #[test]
-fn a_single_post_fires_until_its_last_step_is_due() {
+fn a_single_post_fires_until_an_hour_after_its_last_step() {
     for members in [&[0][..], &[0, 1, 2]] {
         let mut test = start(members.len() as u32);
         test.post_untimed(0.0, members, "A/a");
         // A sender's retry is the same post.
         test.post_untimed(9.0, members, "A/a");
-        test.until(HOUR);
-        test.assert_delivered("pager", &[(1, "+A/a"), (1261, "-A/a")]);
-        test.assert_delivered("phone", &[(601, "+A/a"), (1261, "-A/a")]);
-        test.assert_delivered("lead", &[(1201, "+A/a"), (1261, "-A/a")]);
+        test.until(2.0 * HOUR);
+        test.assert_delivered("pager", &[(1, "+A/a"), (4801, "-A/a")]);
+        test.assert_delivered("phone", &[(601, "+A/a"), (4801, "-A/a")]);
+        test.assert_delivered("lead", &[(1201, "+A/a"), (4801, "-A/a")]);
         assert_eq!(test.logged(0, "SinglePostHeld").len(), 1);
     }
 }
@@ -56,14 +56,15 @@ fn all_other_alerts_expire_as_in_alertmanager() {
 }
 
 #[test]
-fn a_reaction_or_another_post_ends_the_hold() {
+fn a_reaction_or_a_sender_that_repeats_ends_the_hold() {
     type Reaction = fn(&mut Test);
     let acknowledge: Reaction = |test| _ = test.acknowledge(0, "2m");
     let silence: Reaction = |test| _ = test.fleet.silence(0, "A", 100.0).expect("it is valid");
     let resolve: Reaction = |test| test.post(0, "A/a", 0.0, 700.0);
-    let repost: Reaction = |test| test.post_untimed(700.0, &[0], "A/a");
+    let repost: Reaction =
+        |test| [700.0, 760.0].into_iter().for_each(|at| test.post_untimed(at, &[0], "A/a"));
     for (react, ends_by) in
-        [(acknowledge, 701.0), (silence, 722.0), (resolve, 701.0), (repost, 1001.0)]
+        [(acknowledge, 701.0), (silence, 722.0), (resolve, 701.0), (repost, 1061.0)]
     {
         let mut test = start(1);
         test.post_untimed(0.0, &[0], "A/a");
@@ -91,19 +92,21 @@ fn an_acknowledgement_does_not_end_an_alert_before_its_timeout() {
 fn only_the_first_round_is_held_however_long_it_is() {
     let phone = "- {name: phone, webhook_configs: [{url: 'http://phone/'}]}";
     let extensions =
-        "escalations: [{receiver: team, repeat: 3h, steps: [{after: 2h, receiver: phone}]}]";
+        "escalations: [{receiver: team, repeat: 150m, steps: [{after: 2h, receiver: phone}]}]";
     let main = config("group_interval: 60s", phone);
     let joined = join_extensions(main.as_bytes(), "extensions.yml", extensions.as_bytes());
     let mut test = Test::new(1, &String::from_utf8(joined).expect("UTF-8"), &[]);
     test.post_untimed(0.0, &[0], "A/a");
     test.until(6.0 * HOUR);
-    test.assert_delivered("pager", &[(1, "+A/a"), (7261, "-A/a")]);
-    test.assert_delivered("phone", &[(7201, "+A/a"), (7261, "-A/a")]);
+    test.assert_delivered("pager", &[(1, "+A/a"), (10801, "-A/a")]);
+    test.assert_delivered("phone", &[(7201, "+A/a"), (10801, "-A/a")]);
 }
 
 #[test]
 fn the_hold_outlasts_a_crash_or_a_freeze_even_across_a_step() {
-    for (from, until) in [(100.0, 110.0), (250.0, 400.0), (500.0, 700.0), (1100.0, 5000.0)] {
+    for (from, until) in
+        [(100.0, 110.0), (250.0, 400.0), (500.0, 700.0), (1100.0, 5000.0), (1300.0, 1400.0)]
+    {
         for is_freeze in [false, true] {
             let mut test = start(1);
             let host = test.fleet.host(0);
@@ -117,7 +120,7 @@ fn the_hold_outlasts_a_crash_or_a_freeze_even_across_a_step() {
                 test.kill(0);
                 test.start_at(until, 0);
             }
-            test.until(2.0 * HOUR);
+            test.until(3.0 * HOUR);
             for receiver in ["pager", "phone", "lead"] {
                 let case = format!("{receiver}, down from {from}, freeze: {is_freeze}");
                 assert_eq!(test.alerts(receiver), ["+A/a", "-A/a"], "{case}");
@@ -132,7 +135,7 @@ fn the_next_member_sends_the_last_step_after_the_hold_has_ended() {
     test.post_untimed(0.0, &[0, 1], "A/a");
     test.until(1200.0);
     test.kill(0);
-    test.until(HOUR);
+    test.until(2.0 * HOUR);
     assert_eq!(test.alerts("lead"), ["+A/a", "-A/a"]);
 }
 
@@ -163,4 +166,79 @@ fn each_new_failure_is_held_even_if_no_resolution_is_sent() {
     test.post_untimed(HOUR, &[0], "A/a");
     test.until(2.0 * HOUR);
     test.assert_delivered("lead", &[(1201, "+A/a"), (4801, "+A/a")]);
+}
+
+#[test]
+fn a_second_post_during_the_hold_keeps_it_and_the_timer() {
+    for (members, restarts) in [(&[0][..], false), (&[0], true), (&[0, 1, 2], false)] {
+        let mut test = start(members.len() as u32);
+        test.post_untimed(0.0, members, "A/a");
+        test.post_untimed(700.0, members, "A/a");
+        if restarts {
+            test.until(750.0);
+            test.kill(0);
+            test.start(0);
+        }
+        test.until(2.0 * HOUR);
+        test.assert_delivered("lead", &[(1201, "+A/a"), (4801, "-A/a")]);
+        assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"]);
+    }
+}
+
+#[test]
+fn a_post_after_the_last_step_pages_and_escalates_as_a_new_firing() {
+    for members in [&[0][..], &[0, 1, 2]] {
+        let mut test = start(members.len() as u32);
+        test.post_untimed(0.0, members, "A/a");
+        test.post_untimed(2000.0, members, "A/a");
+        test.until(HOUR);
+        test.assert_delivered("pager", &[(1, "+A/a"), (2001, "+A/a")]);
+        test.assert_delivered("phone", &[(601, "+A/a"), (2601, "+A/a")]);
+        test.assert_delivered("lead", &[(1201, "+A/a"), (3201, "+A/a")]);
+    }
+}
+
+#[test]
+fn after_its_last_step_it_neither_repeats_nor_inhibits() {
+    let rule =
+        "inhibit_rules: [{source_matchers: [alertname=A], target_matchers: [alertname=Info]}]\n";
+    for restarts in [false, true] {
+        let mut test = Test::new(1, &escalating("repeat_interval: 30m", rule, STEPS), &[]);
+        test.post_untimed(0.0, &[0], "A/a");
+        test.post_at(10.0, "Info/a", 10.0, 1500.0);
+        if restarts {
+            test.until(1700.0);
+            test.kill(0);
+            test.start(0);
+        }
+        test.until(2.0 * HOUR);
+        assert_eq!(test.alerts("pager"), ["+A/a", "+Info/a", "-Info/a", "-A/a"], "{restarts}");
+        assert_eq!(test.alerts("lead"), ["+A/a", "-A/a"], "{restarts}");
+    }
+}
+
+#[test]
+fn after_its_last_step_a_handoff_pages_only_if_nobody_has_got_the_step() {
+    let files = config("group_interval: 60s", "")
+        + "--- # campana extensions file: more.yml
+people: [{name: max, via: {push: max}}, {name: eva, via: {push: eva}}]
+schedules:
+- {name: net, location: UTC, fallback: team,
+   rotations: [{from: 2020-01-01, every: 1w, people: [max]}]}
+escalations: [{receiver: team, steps: [{after: 10m, receiver: network}]}]
+receivers:
+- {name: network, on_call: {schedule: net, via: push}}
+- {name: max, webhook_configs: [{url: 'http://max/'}]}
+- {name: eva, webhook_configs: [{url: 'http://eva/'}]}
+";
+    for (status, expected) in [(200, &[][..]), (503, &["+A/a", "-A/a"])] {
+        let mut test = Test::new(1, &files, &[]);
+        test.set("max", responds(status, None, 0.0));
+        test.post_untimed(0.0, &[0], "A/a");
+        test.until(1000.0);
+        test.hand_over_to_eva();
+        test.until(2.0 * HOUR);
+        assert!(!test.requests("max").is_empty());
+        assert_eq!(test.alerts("eva"), expected, "{status}");
+    }
 }
