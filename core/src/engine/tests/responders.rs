@@ -30,7 +30,7 @@ fn upgraded(status: u16, prepare: fn(&mut Rig)) -> (Rig, String) {
     let mut old = Rig::new(&with_step);
     old.post(&LABELS, Some(END_MS));
     old.until(4000);
-    old.host.status = status;
+    old.world.status = status;
     old.until(6000);
     let mut saved = persist::decode(&old.engine.state_to_save(old.now, 0).encode()).expect("valid");
     let key = nflog::Key {
@@ -45,7 +45,7 @@ fn upgraded(status: u16, prepare: fn(&mut Rig)) -> (Rig, String) {
     saved.nflog.push((key, record));
     let mut new = Rig::with(FILES, saved, 7000);
     prepare(&mut new);
-    let (_, request) = &old.host.sent[1];
+    let (_, request) = &old.world.sent[1];
     (new, request.clone())
 }
 
@@ -53,7 +53,7 @@ fn upgraded(status: u16, prepare: fn(&mut Rig)) -> (Rig, String) {
 fn actions(rig: &Rig) -> Vec<String> {
     let action =
         |(_, body): &(u64, String)| field(body, "event_action").unwrap_or("webhook".into());
-    rig.host.sent.iter().map(action).collect()
+    rig.world.sent.iter().map(action).collect()
 }
 
 fn field(body: &str, name: &str) -> Option<String> {
@@ -71,7 +71,7 @@ fn a_delivered_responder_is_not_paged_again_and_its_incident_is_resolved() {
     let mut sent = actions(&rig);
     sent.sort();
     assert_eq!(sent, ["resolve", "webhook"]);
-    let keys = rig.host.sent.iter().filter_map(|(_, body)| field(body, "dedup_key"));
+    let keys = rig.world.sent.iter().filter_map(|(_, body)| field(body, "dedup_key"));
     assert_eq!(Vec::from_iter(keys), Vec::from_iter(field(&opening, "dedup_key")));
 }
 

@@ -41,7 +41,7 @@ impl Test {
     }
 
     /// Waits until a second, and returns how many alerts each active acknowledgement covers.
-    fn acknowledged_at(&mut self, second: f64, member: usize) -> Vec<usize> {
+    pub(super) fn acknowledged_at(&mut self, second: f64, member: usize) -> Vec<usize> {
         self.until(second);
         let (_, all) = self.send(member, "GET", "/api/v2/acknowledgements?expired=false", "");
         let count = |it: &Value| it["alerts"].as_array().expect("alerts").len();

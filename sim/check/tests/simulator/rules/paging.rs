@@ -208,7 +208,7 @@ fn a_member_that_no_sender_reaches_does_not_end_a_copy() {
     }
     test.post(0, "A/a", 70.0, DAY);
     assert_eq!(test.pages_at(600.0, 1), [""; 0]);
-    test.fleet.cut(&[]);
+    test.fleet.world.network.heal();
     assert_eq!([0, 1].map(|member| test.pages_at(HOUR, member)), [["unanswered"]; 2]);
     assert_eq!(test.signs("vendor"), "+140");
 }
