@@ -659,7 +659,10 @@ impl Engine {
             Request::ResolvePage(id) => self.resolve_page(now, &id, actor),
             Request::EndOverride(id) => self.end_override(now, &id)?,
             Request::Escalate(draft) => self.escalate(now, &draft)?,
-            Request::ExpireAcknowledgement(id) => self.expire_acknowledgement(now, &id),
+            Request::ExpireAcknowledgement(id) => self.expire_acknowledgement(now, &id, None),
+            Request::ExpireAcknowledgementParts { id, parts } => {
+                self.expire_acknowledgement(now, &id, Some(&parts))
+            }
             Request::ExpireSilence(id) => self.expire_silence(now, &id),
             Request::PostAlerts(batch) => self.post_alerts(now, &batch),
             Request::PutSilence(draft) => self.put_silence(now, *draft),

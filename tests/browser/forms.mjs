@@ -60,6 +60,10 @@ const FORMS = {
       scripted: { sends: null },
     },
   ],
+  "hand_pages/create.rs": [
+    { form: "#page-team", path: "/page?receiver=on-call", sends: /^POST \/page formId=.*&receiver=on-call&summary=ann/ },
+  ],
+  "hand_pages/resolve.rs": [{ form: "#resolve", path: "/?q=EnterPage", reach: follow("a:text('Resolve…')") }],
   "history.rs": [
     { form: "#search", path: "/history?q=EnterTake", sends: /^GET \/history\?range=day&q=EnterTake$/ },
     { form: "form.pop", path: "/history?q=EnterTake", sends: /^GET \/history\?q=EnterTake&from=[^&]*&to=[^&]*$/ },
@@ -151,6 +155,7 @@ export const forms = {
       createdBy: "ann",
       duration: "1h",
     });
+    const { pageID } = await post(url, "/api/v2/pages", { receiver: "on-call", summary: "EnterPage", createdBy: "ann" });
     const { page, close } = await open(browser);
     // With a listener, the browser shows no file dialog.
     page.on("filechooser", () => {});
@@ -164,6 +169,7 @@ export const forms = {
       }
     }
     await fetch(`${url}/api/v2/overrides/${overrideID}`, { method: "DELETE" });
+    await fetch(`${url}/api/v2/pages/${pageID}`, { method: "DELETE" });
     assert.ok(!failures.length, failures.join("\n"));
     await close();
   },

@@ -302,8 +302,8 @@ export const freshness = {
     assert.match(await text(page, "#notice span, #outcome"), /^Nothing was escalated/);
     await page.unroute("**/acknowledge?*");
     await page.click("button:text-is('Choose')");
-    await page.click("button:has-text('Escalate now to team')");
-    await see(page, /Escalated to team by me .*typed with care/);
+    await page.click("button:has-text('Page team now')");
+    await see(page, /Page from me to team .*typed with care/);
   }),
 
   "the page that reports an acknowledgement says when it has ended": scene(async ({ page, url, api, fire }) => {

@@ -19,6 +19,7 @@ export function pages({ fingerprint, silences }) {
     ["silence-new", `/silences/new?filter=${form}`, "Silences 7 alerts now"],
     ["silence-edit", `/silences/${silences.active}/edit`, "Silences 1 alert now"],
     ["on-call", "/on-call", "On call now"],
+    ["page", "/page", "Whom do you need?"],
     ["history", "/history", "LinkFlapping"],
     ["what-if", "/what-if", "No notifications are sent"],
     ["status", `/status?labels=${encodeURIComponent("team=db severity=warning")}`, "is muted now by always"],

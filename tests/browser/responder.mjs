@@ -140,9 +140,14 @@ export const responder = {
     await page.locator("button.escalate").waitFor();
     await inspect(page);
     await shoot(page, world, "other-team");
-    await tap(/^Escalate now to \w+ \(on call\)$/);
-    await see(page, "Escalated to shop-duty by gus");
-    assert.deepEqual([await listed("acknowledged"), await listed("unacknowledged")], [0, 1]);
+    await tap(/^Page \w+ \(on call\) now$/);
+    await see(page, "You paged shop-duty.");
+    await page.getByRole("link", { name: "Page from gus to shop-duty" }).click();
+    const resolve = page.url();
+    assert.deepEqual([await listed("acknowledged"), await listed("unacknowledged")], [0, 2]);
+    await page.goto(resolve);
+    await page.getByRole("button", { name: "Resolve the page" }).click();
+    await see(page, "Resolved at");
     await close();
   },
 

@@ -12,6 +12,7 @@ import { faults } from "./faults.mjs";
 import { flows } from "./flows.mjs";
 import { forms, scriptedForms } from "./forms.mjs";
 import { freshness } from "./freshness.mjs";
+import { handPages, scriptedHandPages } from "./hand_pages.mjs";
 import { seedKubernetes, untilRecorded } from "./kubernetes.mjs";
 import { LOOKS, launch } from "./lib.mjs";
 import { looks } from "./looks.mjs";
@@ -39,8 +40,10 @@ const scripted = {
   ...scriptedForms,
   ...storms,
   ...scriptedStorms,
+  ...handPages,
+  ...scriptedHandPages,
 };
-const unscripted = { ...noscript, ...formCoverage, ...plainChanges, ...schedules, ...responder, ...forms, ...storms };
+const unscripted = { ...noscript, ...formCoverage, ...plainChanges, ...schedules, ...responder, ...forms, ...storms, ...handPages };
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;
 const TEST_TIMEOUT = 300000;

@@ -8,7 +8,7 @@ use campana_base::{
 };
 use campana_config::recipients::{Path, Recipient, When};
 use campana_model::{
-    alert::{Entry, firing},
+    alert::{Entry, Watch, firing},
     group::Group,
     on_call::{DueStep, Duty, ManualEscalation, escalation},
     route::Route,
@@ -23,6 +23,12 @@ impl View {
         let is_muted = |id| !self.config.muted_by(self.config.tree.route(id), now).is_empty();
         self.muting(entry, now, &mut Scratch::default()).is_muted()
             || self.routes(id, entry).iter().copied().all(is_muted)
+    }
+
+    /// Returns whether an alert can page again by itself. An answered page by hand cannot, nor can
+    /// a single post after its last step.
+    pub(crate) fn may_page_again(&self, entry: &Entry, now: Timestamp) -> bool {
+        entry.watch != Watch::Lingering && !self.records.is_answered_page(entry.nflog_hash, now)
     }
 
     /// Returns the earliest step of some alerts that is not due yet. The count of a new alert is
@@ -46,7 +52,7 @@ impl View {
             let escalates =
                 |route| schedule.configured(source(route), &entry.alert).next().is_some();
             if steps.is_empty()
-                && !self.records.is_answered_page(entry.nflog_hash, now)
+                && self.may_page_again(entry, now)
                 && self.routes(id, entry).iter().copied().any(escalates)
                 && !self.is_escalation_muted(id, entry, now)
             {

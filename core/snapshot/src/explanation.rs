@@ -169,7 +169,10 @@ impl View {
         let is_beyond = |at: &Timestamp| forecast.is_none_or(|it| *at >= it.until);
         let may_repeat = |at: &Timestamp| {
             let mut members = group.members.iter().filter_map(|id| self.alerts.get(id.0));
-            members.any(|it| self.acknowledgements().active(it.nflog_hash, *at).is_none())
+            members.any(|member| {
+                self.may_page_again(member, self.at.wall)
+                    && self.acknowledgements().active(member.nflog_hash, *at).is_none()
+            })
         };
         let repeat =
             || self.next_due(group).filter(|at| is_certain && is_beyond(at) && may_repeat(at));

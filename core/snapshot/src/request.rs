@@ -42,6 +42,15 @@ pub enum Request {
     Escalate(Box<EscalationDraft>),
     /// Ends the acknowledgement with this ID.
     ExpireAcknowledgement(Arc<str>),
+    /// Ends an acknowledgement for some of its parts. Each page by hand is one part, and all other
+    /// alerts are another.
+    #[doc(hidden)]
+    ExpireAcknowledgementParts {
+        /// The ID of the acknowledgement.
+        id: Arc<str>,
+        /// The IDs of the pages, and `None` for the other alerts.
+        parts: Vec<Option<Arc<str>>>,
+    },
     /// Ends a silence.
     ExpireSilence(silence::Id),
     /// The job of a heartbeat has failed, which raises its alert. Holds the fields of a beat.

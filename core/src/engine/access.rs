@@ -197,7 +197,7 @@ impl Auditor {
                 let selects = |entry: &Entry| draft.selects(entry, wall);
                 self.attempt(now, record, answerer.check("the escalation", draft, selects))?;
             }
-            Request::ExpireAcknowledgement(id) => {
+            Request::ExpireAcknowledgement(id) | Request::ExpireAcknowledgementParts { id, .. } => {
                 let stored = on_call.acknowledgements().get(id);
                 let object = describe(id, stored.map_or(&[], |stored| &stored.matcher_sets));
                 let checked = stored.map_or(Ok(()), |stored| self.check_expiry(answerer, stored));

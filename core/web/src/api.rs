@@ -27,6 +27,8 @@ mod forecast;
 mod form;
 pub mod frame;
 pub(crate) mod guard;
+mod hand_page_form;
+mod hand_pages;
 mod head;
 pub(crate) mod health;
 mod heartbeats;
@@ -272,7 +274,10 @@ impl Site {
                 )),
                 None => respond(Response::empty(404)),
             },
-            Endpoint::AcknowledgeForm | Endpoint::AskWhatIf | Endpoint::OverrideForm => {
+            Endpoint::AcknowledgeForm
+            | Endpoint::AskWhatIf
+            | Endpoint::HandPageForm
+            | Endpoint::OverrideForm => {
                 Routed { action: self.submit(head, body, target, actor), events: Vec::new() }
             }
             Endpoint::Description => {
@@ -378,6 +383,7 @@ impl Site {
                         | Endpoint::AskWhatIf
                         | Endpoint::V2(Operation::Beat | Operation::TestReceiver)
                         | Endpoint::AcknowledgeForm
+                        | Endpoint::HandPageForm
                         | Endpoint::OverrideForm
                 ) && self.origins.is_foreign(head) =>
             {
@@ -486,6 +492,15 @@ impl Site {
             Operation::EndOverride => {
                 let id = uuid("id", &target.id)?.into();
                 return Ok(Next::Request(None, request::Request::EndOverride(id)));
+            }
+            Operation::Pages => QueryKind::HandPages,
+            Operation::PostPage => {
+                let draft = decode::hand_page(body).map_err(refuse)?;
+                return Ok(Next::Request(None, request::Request::CreatePage(Box::new(draft))));
+            }
+            Operation::ResolvePage => {
+                let id = Arc::from(&*target.id);
+                return Ok(Next::Request(None, request::Request::ResolvePage(id)));
             }
             Operation::Heartbeats => QueryKind::Heartbeats,
             Operation::MaintenanceWindows => QueryKind::MaintenanceWindows,

@@ -19,6 +19,7 @@ mod filter;
 mod firing;
 mod form;
 pub(crate) mod formatting;
+mod hand_pages;
 mod heartbeats;
 pub(crate) mod history;
 mod label_links;
@@ -62,6 +63,7 @@ pub use self::{
 };
 pub(crate) use self::{
     context::RefusedForm,
+    hand_pages::{PATH as HAND_PAGE_PATH, link_to as hand_page_link},
     schedules::{OverrideOutcome, PATH as ON_CALL_PATH},
 };
 
@@ -91,6 +93,10 @@ pub enum Page {
     },
     /// The On-call page.
     OnCall(OnCallChoice),
+    /// The form that pages a team, with the receiver to preselect.
+    TeamForm(Option<String>),
+    /// The page by hand with this ID, and the form that resolves it.
+    ByHand(String),
     /// The silences.
     Silences(SilencesChoice),
     /// One silence.
@@ -206,6 +212,9 @@ impl Page {
                 query: pairs.to_vec(),
             },
             schedules::PATH => Self::OnCall(OnCallChoice::read(&last)),
+            hand_pages::PATH => {
+                last("id").map_or_else(|| Self::TeamForm(last("receiver")), Self::ByHand)
+            }
             "/silences" => Self::Silences(SilencesChoice::read(&last, all("filter"))),
             "/silences/new" => Self::Form(Prefill::read(pairs)),
             "/silences/preview" => Self::Preview(Prefill::read(pairs)),
@@ -285,6 +294,10 @@ impl Page {
                 Rendered::html(200, alerts::acknowledge_page(cx, list, query))
             }
             Self::OnCall(choice) => schedules::page(cx, choice),
+            Self::TeamForm(receiver) => {
+                Rendered::html(200, hand_pages::create::page(cx, receiver.as_deref()))
+            }
+            Self::ByHand(id) => hand_pages::resolve::page(cx, id),
             Self::Silences(choice) => Rendered::html(200, silences::list(cx, choice)),
             Self::Silence(id) => {
                 let status = if silences::exists(view, id) { 200 } else { 404 };

@@ -2,6 +2,7 @@
 
 mod access;
 mod filters;
+mod hand_pages;
 mod markdown;
 mod pages;
 mod team;

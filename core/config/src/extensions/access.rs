@@ -18,7 +18,7 @@ use crate::access::{
 };
 
 keys! {
-    /// The permissions of clients. They are `health`, `metrics`, `read`, `post`, `beat`,
+    /// The permissions of clients. They are `health`, `metrics`, `read`, `post`, `beat`, `page`,
     /// `acknowledge`, `silence`, `override`, `reload` and `admin`.
     pub(super) AccessKey as "access_rules" {
         /// A reverse proxy that is trusted to name the user.

@@ -71,8 +71,19 @@ impl Engine {
         draft.submission.as_ref().map_or_else(|| self.state.next_id(), |form| form.id.clone())
     }
 
-    pub(in crate::engine) fn expire_acknowledgement(&mut self, now: Now, id: &str) -> Handled {
-        let only = self.auditor.take_releasable();
+    /// Ends an acknowledgement, or only its `parts`: see `Request::ExpireAcknowledgementParts`.
+    pub(in crate::engine) fn expire_acknowledgement(
+        &mut self,
+        now: Now,
+        id: &str,
+        parts: Option<&[Option<Arc<str>>]>,
+    ) -> Handled {
+        let mut only = self.auditor.take_releasable();
+        if let Some((parts, stored)) = parts.zip(self.records.acknowledgements().get(id)) {
+            let pages = self.records.hand_pages();
+            only.get_or_insert_with(|| stored.alerts.to_vec())
+                .retain(|hash| parts.contains(&pages.of_alert(*hash).map(|page| page.id.clone())));
+        }
         let result = acknowledge::expire(now.wall, id, only.as_deref(), &mut self.records);
         if let Ok(Some(ended)) = &result {
             self.auditor.on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, ended);

@@ -64,6 +64,7 @@ impl Site {
         }
         let target = target.as_ref().ok();
         let permission = target.map_or(Permission::Basic, |target| target.permission);
+        let alternative = target.and_then(Target::alternative_permission);
         let is_write =
             || permission.is_for_senders() || !matches!(head.method, "GET" | "HEAD" | "OPTIONS");
         let (status, reason) = if let Some(invalid) = actor.invalid_identity() {
@@ -71,7 +72,7 @@ impl Site {
         } else if actor.user().is_none() && target.is_some_and(|it| it.endpoint == Endpoint::SignIn)
         {
             (401, "sign in with a password, or open the web UI through the sign-in proxy".into())
-        } else if !actor.may(permission) {
+        } else if !actor.may(permission) && !alternative.is_some_and(|other| actor.may(other)) {
             match (actor.user(), head.header("authorization")) {
                 (Some(_), _) => (403, actor.lacks(permission)),
                 (None, Some(_)) => {

@@ -1,6 +1,6 @@
 //! The submission of the acknowledge page's forms, which work without JavaScript.
 
-use alloc::{boxed::Box, format, string::String};
+use alloc::{boxed::Box, format, string::String, vec::Vec};
 
 use campana_base::time::duration::parse_prometheus;
 use campana_labels::Mode;
@@ -23,7 +23,13 @@ pub(super) fn read(pairs: &Fields) -> Result<Request, String> {
     let all = |name| pairs.iter().filter(move |(key, _)| key == name).map(|(_, text)| &**text);
     let last = |name| all(name).next_back().unwrap_or_default().trim();
     if !last("expire").is_empty() {
-        return Ok(Request::ExpireAcknowledgement(last("expire").into()));
+        let id = last("expire").into();
+        let parts = Vec::from_iter(all("part").map(|page| (!page.is_empty()).then(|| page.into())));
+        return Ok(if parts.is_empty() {
+            Request::ExpireAcknowledgement(id)
+        } else {
+            Request::ExpireAcknowledgementParts { id, parts }
+        });
     }
     let sets = ui::parse_matcher_sets(Mode::Utf8, all("matchers"))
         .map_err(|why| unchanged(&format!("{why}")))?;
@@ -50,7 +56,10 @@ pub(super) fn read(pairs: &Fields) -> Result<Request, String> {
 pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> Option<Response> {
     let refuse = |reason: &str| Some(site.refuse_form(head, Endpoint::AcknowledgeForm, reason));
     let (outcome, record) = match result {
-        Ok(request::Response::Acknowledged(id)) => (Outcome::ACKNOWLEDGED, Some(&**id)),
+        Ok(
+            request::Response::Acknowledged(id)
+            | request::Response::AcknowledgedWithoutPages { id, .. },
+        ) => (Outcome::ACKNOWLEDGED, Some(&**id)),
         Ok(request::Response::Escalated(it)) => (Outcome::ESCALATED, Some(&*it.id)),
         Ok(request::Response::AlreadyEnded) => (Outcome::ALREADY_ENDED, None),
         Ok(_) => (Outcome::UNACKNOWLEDGED, None),
@@ -64,6 +73,9 @@ pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> O
             return refuse(&format!("Nothing was escalated: {why}."));
         }
         Err(RequestError::Invalid(error)) => return refuse(&unchanged(error)),
+        Err(error @ RequestError::OnlyPagesMatch(_)) => {
+            return refuse(&unchanged(&format!("{error}")));
+        }
         Err(_) => return None,
     };
     let prefix = &site.mount.link_prefix(head);

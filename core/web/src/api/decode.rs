@@ -1,4 +1,4 @@
-//! Decoding of request bodies: posted alerts, silences, acknowledgements and overrides.
+//! Decoding of request bodies: posted alerts, silences, acknowledgements, pages and overrides.
 //!
 //! The checks run in Alertmanager's order, because the client only sees the first failure. A body
 //! that violates the schema is still read to its end, because a later JSON syntax error takes
@@ -6,16 +6,18 @@
 
 mod acknowledgement;
 pub(crate) mod alerts;
+mod hand_page;
 mod overrides;
 pub(crate) mod silence;
 #[cfg(test)]
 mod tests;
 
-use alloc::{borrow::Cow, format, string::String};
+use alloc::{borrow::Cow, format, string::String, sync::Arc};
 
 pub(super) use self::{
     acknowledgement::{acknowledgement, escalation, limit_to_seen},
     alerts::alerts,
+    hand_page::hand_page,
     overrides::schedule_override,
     silence::{forecast, silence, silences},
 };
@@ -101,6 +103,11 @@ fn time(parser: &mut Parser<'_>) -> Result<Option<Stamp>, ParseError> {
 
 fn stamp(text: &str) -> Result<Stamp, ParseError> {
     parse_api(text).map_err(|e| ParseError(format!("{e}")))
+}
+
+/// Reads a string; it is empty for `null`.
+fn text_or_empty(parser: &mut Parser<'_>) -> Result<Arc<str>, ParseError> {
+    Ok(parser.text(silence::TEXT)?.unwrap_or_default().into())
 }
 
 /// Reads a string into `field`; `null` leaves the field unchanged.

@@ -56,6 +56,7 @@ impl Site {
 pub(super) const fn path_of(form: Endpoint) -> &'static str {
     match form {
         Endpoint::AcknowledgeForm => ui::ACKNOWLEDGE_PATH,
+        Endpoint::HandPageForm => ui::HAND_PAGE_PATH,
         Endpoint::OverrideForm => ui::ON_CALL_PATH,
         _ => "/what-if",
     }

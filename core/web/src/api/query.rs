@@ -90,6 +90,7 @@ pub(super) enum QueryKind {
         /// Whether the response has a body.
         has_body: bool,
     },
+    HandPages,
     Health,
     Heartbeats,
     MaintenanceWindows,

@@ -32,7 +32,8 @@ use campana_snapshot::{
 use campana_storage::persist::LazyFile;
 
 use super::{
-    Query, Response, access, acknowledgements, forecast, health, heartbeats, maintenance,
+    Query, Response, access, acknowledgements, forecast, hand_pages, health, heartbeats,
+    maintenance,
     query::QueryKind,
     query_context::QueryContext,
     site::Site,
@@ -81,6 +82,7 @@ impl Query {
             QueryKind::History(query) => query.respond(&self.history_files(view, now), view, now),
             QueryKind::Health => Response::json(200, health::health(view, now)),
             QueryKind::Schedules(query) => query.respond(&self.history_files(view, now), view, now),
+            QueryKind::HandPages => Response::json(200, hand_pages::list(view, now)),
             QueryKind::Heartbeats => heartbeats::list(view),
             QueryKind::MaintenanceWindows => maintenance::list(view, now),
             QueryKind::Receivers(matchers) => Response::json(200, receivers(view, matchers)),

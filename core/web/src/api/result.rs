@@ -14,9 +14,13 @@ use campana_model::{
 use campana_snapshot::request::{RequestError, RequestResult, Response};
 
 use super::{
-    Head, Response as Http, Site, acknowledge_form, override_form, page, receiver_test,
-    route::Endpoint, what_if,
+    Head, Response as Http, Site, acknowledge_form, hand_page_form, override_form, page,
+    receiver_test, route::Endpoint, what_if,
 };
+
+/// The forms that get an error as text.
+const PLAIN_FORMS: [Endpoint; 3] =
+    [Endpoint::AcknowledgeForm, Endpoint::HandPageForm, Endpoint::OverrideForm];
 
 impl Site {
     /// Converts the result of a request into an HTTP response.
@@ -37,6 +41,7 @@ impl Site {
         };
         let form = match target.as_ref().map(|it| it.endpoint) {
             Some(Endpoint::AcknowledgeForm) => acknowledge_form::respond(self, head, &result),
+            Some(Endpoint::HandPageForm) => hand_page_form::respond(self, head, &result),
             Some(Endpoint::OverrideForm) => override_form::respond(self, head, &result),
             _ => None,
         };
@@ -77,7 +82,7 @@ impl Site {
                 Http::text(500, format!("{error}\n"))
             }
             Err(error @ RequestError::Stopping) => Http::text(503, format!("{error}\n")),
-            Err(error) if is_form(Endpoint::AcknowledgeForm) || is_form(Endpoint::OverrideForm) => {
+            Err(error) if PLAIN_FORMS.into_iter().any(is_form) => {
                 Http::text(status(&error), format!("{error}\n"))
             }
             Err(error) => api(Http::message(status(&error), &error.to_string())),

@@ -41,6 +41,8 @@ pub(crate) enum Endpoint {
     AcknowledgeForm,
     /// The submission of a form of the On-call page.
     OverrideForm,
+    /// The submission of a form that creates or resolves a page by hand.
+    HandPageForm,
     /// Any endpoint of the removed API v1.
     V1,
     /// An operation of API v2.
@@ -82,6 +84,9 @@ pub(crate) enum Operation {
     Overrides,
     PostOverride,
     EndOverride,
+    Pages,
+    PostPage,
+    ResolvePage,
 }
 
 impl Operation {
@@ -107,6 +112,13 @@ impl Target<'_> {
     const fn new(endpoint: Endpoint, handler: &'static str, permission: Permission) -> Self {
         Self { endpoint, handler, permission, id: Cow::Borrowed("") }
     }
+
+    /// Returns the permission that will do instead of the usual one. Whoever may answer a page by
+    /// hand may resolve it, and the engine checks the rest.
+    pub(super) fn alternative_permission(&self) -> Option<Permission> {
+        matches!(self.endpoint, Endpoint::HandPageForm | Endpoint::V2(Operation::ResolvePage))
+            .then_some(Acknowledge)
+    }
 }
 
 /// The `handler` label for a single silence.
@@ -123,6 +135,10 @@ const ACKNOWLEDGEMENT: &str = "/api/v2/acknowledgements/{id}";
 
 /// The path of manual escalations (a campana extension).
 const ESCALATIONS: &str = "/api/v2/escalations";
+
+/// The paths of pages by hand (a campana extension).
+const PAGES: &str = "/api/v2/pages";
+const PAGE: &str = "/api/v2/pages/{id}";
 
 /// The path of the silence import (a campana extension).
 const IMPORT: &str = "/api/v2/silences/import";
@@ -267,6 +283,9 @@ fn route_plain<'a>(mount: &Mount, head: &Head<'_>, inside: &str) -> Result<Targe
     if inside == ui::ON_CALL_PATH && head.method == "POST" {
         return Ok(Target::new(Endpoint::OverrideForm, "/", Override));
     }
+    if inside == ui::HAND_PAGE_PATH && head.method == "POST" {
+        return Ok(Target::new(Endpoint::HandPageForm, "/", Permission::Page));
+    }
     if inside == "/what-if" && head.method == "POST" {
         return Ok(Target::new(Endpoint::AskWhatIf, "/", Admin));
     }
@@ -353,6 +372,11 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
             OVERRIDES,
             &[("GET", Operation::Overrides, Read), ("POST", Operation::PostOverride, Override)],
         ),
+        PAGES => (
+            PAGES,
+            &[("GET", Operation::Pages, Read), ("POST", Operation::PostPage, Permission::Page)],
+        ),
+        _ if fits(PAGE) => (PAGE, &[("DELETE", Operation::ResolvePage, Permission::Page)]),
         _ if fits(OVERRIDE) => (OVERRIDE, &[("DELETE", Operation::EndOverride, Override)]),
         _ if fits(CALENDAR) => (CALENDAR, &[("GET", Operation::Calendar, Read)]),
         _ if fits(HEARTBEAT) => (HEARTBEAT, BEAT),

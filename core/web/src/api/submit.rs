@@ -8,6 +8,7 @@ use campana_snapshot::request::Request;
 use super::{
     Head, Next, Query, Site, acknowledge_form,
     form::{as_text, path_of},
+    hand_page_form,
     head::parse_query,
     override_form, page,
     query::QueryKind,
@@ -30,6 +31,7 @@ impl Site {
         let request = match (refused, target.endpoint) {
             (Some((_, reason)), _) => Err(reason),
             (None, Endpoint::AcknowledgeForm) => acknowledge_form::read(&fields),
+            (None, Endpoint::HandPageForm) => hand_page_form::read(&fields),
             (None, Endpoint::OverrideForm) => override_form::read(&fields),
             (None, _) => page::what_if(&fields).map(Request::WhatIf),
         };

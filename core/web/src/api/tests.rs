@@ -322,7 +322,7 @@ fn requests_without_a_preflight_change_nothing() {
     let site = site();
     let length = ("Content-Length", "2");
     let kinds = ["text/plain", "application/x-www-form-urlencoded", "multipart/form-data", ""];
-    for target in ["/api/v2/silences", "/api/v2/alerts"] {
+    for target in ["/api/v2/silences", "/api/v2/alerts", "/api/v2/pages"] {
         for kind in kinds {
             // An HTTP/2 request head does not have to include a length.
             for headers in
@@ -581,6 +581,9 @@ fn the_description_has_every_operation_and_no_other() {
         Operation::Overrides => ("/api/v2/overrides", "GET"),
         Operation::PostOverride => ("/api/v2/overrides", "POST"),
         Operation::EndOverride => ("/api/v2/overrides/{id}", "DELETE"),
+        Operation::Pages => ("/api/v2/pages", "GET"),
+        Operation::PostPage => ("/api/v2/pages", "POST"),
+        Operation::ResolvePage => ("/api/v2/pages/{id}", "DELETE"),
         Operation::Beat => ("/api/v2/heartbeats/{name}", "POST"),
         Operation::MaintenanceWindows => ("/api/v2/maintenance-windows", "GET"),
         Operation::Health => ("/api/v2/receivers/health", "GET"),
@@ -618,6 +621,9 @@ fn the_description_has_every_operation_and_no_other() {
         Operation::Overrides,
         Operation::PostOverride,
         Operation::EndOverride,
+        Operation::Pages,
+        Operation::PostPage,
+        Operation::ResolvePage,
         Operation::Beat,
         Operation::MaintenanceWindows,
         Operation::Health,

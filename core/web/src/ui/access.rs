@@ -4,7 +4,12 @@ use alloc::{collections::BTreeSet, string::String, vec::Vec};
 
 use campana_config::access::{Actor, Permission, Scope};
 use campana_labels::{Labels, Matcher, Matchers, Op};
-use campana_model::{alert::Entry, nflog::hashes::has, on_call::Acknowledgement};
+use campana_model::{
+    alert::Entry,
+    nflog::hashes::has,
+    on_call::{Acknowledgement, HandPage},
+    page_label::is_page,
+};
 use campana_snapshot::selects;
 use maud::{Markup, html};
 
@@ -36,6 +41,12 @@ impl<'a> Context<'a> {
         let was_paged = |user| self.view.pages().have_reached(user, alert);
         self.is_in_scope(permission, &alert.alert.labels)
             || permission == Permission::Acknowledge && self.user().is_some_and(was_paged)
+    }
+
+    /// Returns whether the user may resolve a page by hand: as its author, or as one who may answer.
+    pub(super) fn may_resolve(self, page: &HandPage) -> bool {
+        self.may(Permission::Acknowledge)
+            || self.may(Permission::Page) && self.user() == Some(&*page.created_by)
     }
 
     /// Returns whether the user may create and end the overrides of a schedule.
@@ -84,7 +95,11 @@ impl<'a> Context<'a> {
     }
 
     /// Returns whether an alert is within one of the scopes of a permission, or there are none.
+    /// Any scope may answer a page by hand, and no silence applies to one.
     pub(super) fn is_in_scope(self, permission: Permission, labels: &Labels) -> bool {
+        if is_page(labels) {
+            return permission == Permission::Acknowledge;
+        }
         let mut scopes = self.actor.into_iter().flat_map(|it| it.scopes(permission)).peekable();
         scopes.peek().is_none() || scopes.any(|it| it.contains(labels))
     }
@@ -142,7 +157,7 @@ pub(super) fn section(cx: Context<'_>) -> Markup {
                         @if let Some(matchers) = scopes(actor, permission) {
                             ", with the matcher " code { (matchers) }
                             @if permission == Permission::Acknowledge {
-                                ", or if they have paged you"
+                                ", or if they have paged you or are a page by hand"
                             }
                         }
                         @let schedules = Vec::from_iter(actor.schedules());

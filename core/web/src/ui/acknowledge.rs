@@ -22,7 +22,11 @@ pub use self::outcome::Outcome;
 use campana_base::id::AlertId;
 use campana_config::{access::Permission, recipients::When};
 use campana_labels::{Matcher, Matchers, Mode, parse};
-use campana_model::{alert::Entry, on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX};
+use campana_model::{
+    alert::Entry,
+    on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
+    page_label::{is_page, names_page},
+};
 use campana_template::{LinkStamp, ShortLink};
 
 use super::{
@@ -30,6 +34,7 @@ use super::{
     alert_parts::firing_link,
     context::{Context, RefusedForm},
     formatting::{ANNOTATION_TEXT_MAX, excerpt, linked, of_total, plural, short},
+    hand_pages,
     layout::{self, Head, Tab},
     on_call,
     paging::PREVIEW_ALERTS_MAX,
@@ -99,6 +104,9 @@ pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
     let mut alerts: Vec<_> = alerts.filter(is_selected).collect();
 
     let mut note = None;
+    if link.is_none() && alert.is_none() && !names_page(&Matchers::new(filter.clone())) {
+        note = drop_pages(cx, &mut alerts);
+    }
     if let Some(Some(link)) = &link {
         let later = retain_notified(cx, link, stamp.flatten(), &mut alerts);
         note = (later > 0).then(|| {
@@ -123,6 +131,21 @@ pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
         }
     }
     page(cx, query, &filter, &alerts.iter().map(|it| it.0).collect::<Vec<_>>(), note)
+}
+
+/// Drops the alerts of pages by hand, which a filter selects only by their label. If no other alert
+/// fires, returns links to the pages.
+fn drop_pages(cx: Context<'_>, alerts: &mut Vec<(AlertId, &Entry)>) -> Option<Markup> {
+    let dropped = alerts.extract_if(.., |(_, entry)| is_page(&entry.alert.labels));
+    let pages = dropped.filter_map(|(_, entry)| hand_pages::of_alert(cx, entry));
+    let open = hand_pages::newest_first(pages.filter(|page| page.is_open()));
+    let newest = open.first()?;
+    alerts.iter().all(|(_, entry)| entry.alert.is_resolved(cx.now)).then(|| {
+        html! {
+            "Only pages by hand match, and they are still open. "
+            a href=(hand_pages::link_to(cx.about, Some(&newest.id))) { "Show the newest" }
+        }
+    })
 }
 
 /// Keeps the alerts of a link's notification. Returns how many more it would have without a stamp.
@@ -242,6 +265,10 @@ fn page(
         }
         _ => purpose.button(cx, ids, &allowed),
     };
+    let mut open_pages = hand_pages::with_copies_of(cx, firing.iter().copied());
+    let own_pages = firing.iter().filter_map(|entry| hand_pages::of_alert(cx, entry));
+    let own_pages = hand_pages::newest_first(own_pages);
+    open_pages.retain(|page| own_pages.iter().all(|own| own.id != page.id));
     let main = html! {
         @if let Some(note) = note { p role="status" { (note) } }
         (access::limits(cx, Permission::Acknowledge))
@@ -253,17 +280,23 @@ fn page(
             }
         }
         // The form comes first, so that its button is on a phone's first screen.
-        div.split data-acknowledgements=(on_call::acknowledgement_ids(cx, &firing)) {
+        div.split data-acknowledgements=(on_call::acknowledgement_ids(cx, &firing))
+            data-still-open=[hand_pages::still_open(cx, &open_pages)] {
             div {
                 @if let Some(button) = &button {
                     (form::form(cx, (purpose, button), filter, &allowed, &action, chosen))
                 } @else if purpose == Purpose::Escalate && !allowed.is_empty() {
                     p { "These alerts have no next step that you can escalate to." }
                 }
+                (hand_pages::cards(cx, &own_pages))
+                (hand_pages::cards(cx, &open_pages))
                 (manual_escalations(cx, &firing))
                 (acknowledgements(cx, &firing, query))
                 @if purpose == Purpose::Acknowledge {
-                    p { (on_call::escalate_link(cx, ids, &action)) }
+                    p.line {
+                        (on_call::escalate_link(cx, ids, &action))
+                        @if let [page] = *own_pages { (hand_pages::resolve_link(cx, page)) }
+                    }
                 } @else if cx.may_act_on(Permission::Acknowledge, &allowed) {
                     (receiver::choice(cx, query))
                 }
@@ -310,8 +343,21 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], query: &Query) -> Markup
                 @if !it.comment.is_empty() {
                     p.text { bdi { (linked(&excerpt(&it.comment, ANNOTATION_TEXT_MAX))) } }
                 }
-                @if cx.may_change(Permission::Acknowledge, &it.matcher_sets) {
-                    @let others = on_call::other_alerts(it, &shown).count();
+                @let parts = on_call::parts_to_end(cx, it, firing);
+                @for part in parts.iter().flatten() {
+                    input type="hidden" name="part" value=(part.unwrap_or_default());
+                }
+                @if parts.is_some() {
+                    p {
+                        "It also covers a page by hand or its original, which is not shown here \
+                        and stays acknowledged."
+                    }
+                }
+                @if cx.may_change(Permission::Acknowledge, &it.matcher_sets)
+                    || cx.may(Permission::Acknowledge) && it.matcher_sets.iter().all(names_page) {
+                    @let others = on_call::other_alerts(it, &shown).filter(|hash| {
+                        parts.as_ref().is_none_or(|own| own.contains(&on_call::part_of(cx, *hash)))
+                    }).count();
                     @if others > 0 {
                         p { "Unacknowledge also ends it for " (plural(others, "other alert")) "." }
                     }

@@ -20,6 +20,7 @@ use campana_model::{
     health::IntegrationKey,
     nflog::SkipReason,
     on_call::Duty,
+    page_label::is_page,
     route::{GroupBy, Route},
 };
 use campana_snapshot::{
@@ -39,6 +40,7 @@ use super::{
         ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, and, brief, equals, external_link, is_link, linked,
         long, muting_intervals, plural, severity_of, short,
     },
+    hand_pages,
     layout::{self, Head, Tab, icon, severity_icon},
     maintenance,
     notified::{self, DeliveryStatus},
@@ -104,12 +106,16 @@ fn current_alert(
                     (status_line(cx, why, (id, since), &ack))
                 }
             }
+            @if let Some(page) = hand_pages::of_alert(cx, why.entry) {
+                (hand_pages::description(cx, page))
+            }
             @if let Some(more)
             = alert.annotations.get("description").filter(|_| text.is_some_and(|it| it.0 != "description")) {
                 p.text { bdi { (linked(more)) } }
             }
         }
         (actions(cx, (id, why.entry), &fingerprint, &ack))
+        (hand_pages::cards(cx, &hand_pages::with_copies_of(cx, [why.entry])))
         div.split {
             div {
                 section.card aria-labelledby="told" {
@@ -241,6 +247,9 @@ fn actions(
                 @let link = cx.link(acknowledge::PATH, &[("alert", fingerprint)]);
                 (ack.buttons(cx, &[entry], &link, runbook.is_none()))
                 (on_call::escalate_link(cx, &[id], &link))
+                @if let Some(page) = hand_pages::of_alert(cx, entry) {
+                    (hand_pages::resolve_link(cx, page))
+                }
             }
             @if !is_over && cx.may_act_on(Permission::Silence, &[entry]) {
                 button.only-script type="button" data-hush=(fingerprint) { "Silence 1h" }
@@ -566,7 +575,9 @@ fn routing(cx: Context<'_>, labels: &Labels) -> Markup {
                     @let conditions = conditions(cx, route);
                     dt { bdi { (short(&route.receiver, 60)) } }
                     dd {
-                        @if conditions.is_empty() { "default route" } @else {
+                        @if is_page(labels) {
+                            "paged by hand, so no route, silence or inhibition applies"
+                        } @else if conditions.is_empty() { "default route" } @else {
                             "matches "
                             @for (at, condition) in conditions.iter().enumerate() {
                                 @if at > 0 { " and " } code { (short(condition, 200)) }
@@ -583,7 +594,7 @@ fn routing(cx: Context<'_>, labels: &Labels) -> Markup {
                     }
                 }
             }
-            @if label_text.len() <= CHIP_LINK_MAX {
+            @if label_text.len() <= CHIP_LINK_MAX && !is_page(labels) {
                 p { small { a href=(cx.link("/status", &[("labels", &label_text)]) + "#routing") {
                     "Show in the routing tree"
                 } } }

@@ -25,6 +25,7 @@ use super::{
         ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, external_link, is_link,
         part_prefix, plural, severity_of, short,
     },
+    hand_pages,
     label_links::LabelLinks,
     layout::{self, Head, Tab, errors, icon, keep, labelled_icon, severity_icon},
     maintenance,
@@ -328,7 +329,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
             }
         }
         (tabs(&data, &gathered))
-        (shortcuts(&data))
+        div.line { (shortcuts(&data)) (hand_pages::create_link(cx)) }
         (list(&data, &mut gathered))
     };
     let head = Head {
@@ -719,6 +720,9 @@ fn controls(
         @if let Some(runbook) = runbook { (external_link(runbook, &html! { "Runbook" }, "btn")) }
         (Acknowledged::of(cx, &problem.alerts).buttons(cx, &alerts, &acknowledge, false))
         (escalate_link(cx, &problem.alerts, &acknowledge))
+        @if let Some(page) = worst.and_then(|entry| hand_pages::of_alert(cx, entry)) {
+            (hand_pages::resolve_link(cx, page))
+        }
         // If the matchers are too long for a URL, the alert is silenced from its own page.
         @if let Some(pair) = prefill.filter(|_| cx.may_act_on(Permission::Silence, &alerts)) {
             a.btn href=(cx.link("/silences/new", &[pair])) { "Silence…" }
@@ -766,6 +770,8 @@ fn summary(
     let group = problem.group.map(|group| cx.view.config.tree.route(group.route));
     let holder = people::holder(cx, [problem.worst].iter().chain(&problem.alerts).copied(), to);
     let next = next_page(cx, &problem.alerts);
+    let entries = problem.alerts.iter().filter_map(|id| cx.view.alerts.get(id.0));
+    let open_pages = hand_pages::with_copies_of(cx, entries);
     html! {
         summary {
             (severity_icon(SEVERITIES[problem.rank]))
@@ -784,6 +790,7 @@ fn summary(
                         bdi { (short(first.trim(), 200)) }
                     }
                 }
+                (hand_pages::row_line(cx, cx.view.alerts.get(problem.lead.0), &open_pages))
                 (Acknowledged::of(cx, &problem.alerts).line(cx, holder, next.as_ref()))
             }
             span.tos {
@@ -846,7 +853,8 @@ fn lines(
 ) -> Vec<Markup> {
     let (entries, is_alone) = (data.cx.entries(ids), problem.alerts.len() == 1);
     let labels = Vec::from_iter(entries.iter().map(|it| &it.alert.labels));
-    let omitted = |name: &str| shared.get(name).is_some() && (!is_alone || name == "alertname");
+    let omitted =
+        |name: &str| shared.get(name).is_some() && (!is_alone || subjects::is_omitted(name));
     let subjects = subjects_of(&labels, &omitted);
     let is_mixed = severity_of(shared) != SEVERITIES[problem.rank];
     let lines = entries.iter().zip(subjects);

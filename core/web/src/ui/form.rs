@@ -10,7 +10,7 @@ use alloc::{
 use campana_base::{id::AlertId, json::Json};
 use campana_config::access::Permission;
 use campana_labels::{Labels, Matcher, quote::quote};
-use campana_model::{alert::Entry, silence::State};
+use campana_model::{alert::Entry, page_label::is_page, silence::State};
 use campana_snapshot::{FILTERS_MAX, selects};
 use maud::{Markup, html};
 
@@ -202,7 +202,7 @@ impl Sets {
     fn affected<'a>(&self, cx: Context<'a>) -> Vec<&'a Entry> {
         cx.view.alerts_where(cx.now, |labels| {
             let mut sets = self.sets.iter().filter(|set| !set.is_empty());
-            sets.any(|set| selects(set, labels))
+            sets.any(|set| selects(set, labels)) && !is_page(labels)
         })
     }
 
@@ -237,7 +237,8 @@ fn of_alert(cx: Context<'_>, id: AlertId, entry: &Entry, is_exact: bool) -> Vec<
         return set;
     }
     // Alerts with additional labels match too.
-    let others = cx.view.alerts_where(cx.now, |it| it != labels && selects(&set, it));
+    let others =
+        cx.view.alerts_where(cx.now, |it| it != labels && selects(&set, it) && !is_page(it));
     let others = others.iter().map(|it| &it.alert.labels).collect();
     let exact = cover(&set, &[], Vec::from([labels]), others).and_then(|mut sets| sets.pop());
     exact.map_or(set, |it| it.as_slice().to_vec())

@@ -90,15 +90,20 @@ impl<'a> Acknowledged<'a> {
         if !cx.may_act_on(Permission::Acknowledge, alerts) {
             return html! {};
         }
+        // The API ends a whole acknowledgement, so only the form can end a part of one.
+        let mut active = self.ids.iter().filter_map(|id| cx.view.acknowledgements().get(id));
+        let needs_form = active.any(|one| parts_to_end(cx, one, alerts).is_some());
         html! {
             @if self.covered < self.total {
                 button.only-script.main[is_main] type="button" data-take { "Acknowledge" }
                 a.btn.no-script.main[is_main] data-acknowledge=(seen::token(alerts))
                     data-at=(seen::time(alerts, cx.now)) href=(link) { "Acknowledge…" }
-            } @else {
+            } @else if !needs_form {
                 a.btn.no-script href=(link) { "Unacknowledge…" }
             }
-            @if !self.ids.is_empty() {
+            @if needs_form {
+                a.btn href=(link) data-leave=(acknowledgement_ids(cx, alerts)) { "Unacknowledge…" }
+            } @else if !self.ids.is_empty() {
                 button.only-script type="button" data-leave=(acknowledgement_ids(cx, alerts))
                     data-link=(link)
                     data-others[self.covers_others(cx, alerts)] { "Unacknowledge" }
@@ -127,6 +132,26 @@ pub(super) fn other_alerts(
     shown: &BTreeSet<u64>,
 ) -> impl Iterator<Item = u64> {
     it.alerts.iter().copied().filter(|hash| !shown.contains(hash))
+}
+
+/// Returns the part of an acknowledgement that an alert is in: the ID of its page by hand, if any.
+pub(super) fn part_of(cx: Context<'_>, hash: u64) -> Option<&str> {
+    cx.view.hand_pages().of_alert(hash).map(|page| &*page.id)
+}
+
+/// Returns the [parts](part_of) of the `shown` alerts, if an acknowledgement also has others. So a
+/// page and its original are unacknowledged separately.
+pub(super) fn parts_to_end<'a>(
+    cx: Context<'a>,
+    acknowledgement: &Acknowledgement,
+    shown: &[&Entry],
+) -> Option<BTreeSet<Option<&'a str>>> {
+    if cx.view.hand_pages().is_empty() {
+        return None;
+    }
+    let covered = BTreeSet::from_iter(acknowledgement.alerts.iter().map(|hash| part_of(cx, *hash)));
+    let own = (covered.len() > 1).then(|| shown.iter().map(|entry| part_of(cx, entry.nflog_hash)));
+    Some(BTreeSet::from_iter(own?)).filter(|own| !covered.is_subset(own))
 }
 
 /// Says who acknowledged, and until when.

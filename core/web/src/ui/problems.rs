@@ -21,6 +21,7 @@ use campana_labels::Labels;
 use campana_model::{
     alert::{Entry, firing},
     group::Group,
+    page_label::PAGE_LABEL,
     route::GroupBy,
 };
 use campana_snapshot::{AlertFilter, AlertSummary, View};
@@ -266,16 +267,14 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
     } else {
         let mut indexes: Map<u64, u32> = Map::new();
         let mut grouping = GroupingLabels::default();
-        let names = match query.rows {
+        let mut names: Vec<Arc<str>> = match query.rows {
             Rows::Names => Vec::from(["alertname".into()]),
-            Rows::Labels(names) => {
-                let mut names: Vec<Arc<str>> =
-                    names.iter().map(|name| Arc::from(&**name)).collect();
-                names.sort_unstable();
-                names
-            }
+            Rows::Labels(names) => names.iter().map(|name| Arc::from(&**name)).collect(),
             _ => Vec::new(),
         };
+        // A page by hand has its own row, so that the buttons of its original do not answer it.
+        names.extend((!cx.view.hand_pages().is_empty()).then(|| PAGE_LABEL.into()));
+        names.sort_unstable();
         let mut packed = Vec::new();
         for (id, entry) in cx.view.alerts.iter().map(|(id, entry)| (AlertId(id), entry)) {
             let Some(seen) = summaries.of(id).filter(|seen| admits(id, *seen)) else { continue };

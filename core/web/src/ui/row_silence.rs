@@ -10,7 +10,7 @@ use alloc::{
 use campana_base::{hash::Fingerprint, json::Json};
 use campana_config::access::Permission;
 use campana_labels::{Labels, Matcher, Matchers, Op};
-use campana_model::{alert::Entry, silence::is_too_broad};
+use campana_model::{alert::Entry, page_label::is_page, silence::is_too_broad};
 
 use super::{
     conditions::write_set,
@@ -30,7 +30,8 @@ const ROW_MATCHERS_BYTES_MAX: usize = 2 * CHIP_LINK_MAX;
 /// small. The script requests larger ones by the fingerprint.
 const ALERT_LABELS_BYTES_MAX: usize = 128;
 
-/// The silence of one row.
+/// The silence of one row. That of a page by hand is empty, because no silence applies.
+#[derive(Default)]
 pub(super) struct RowSilence {
     /// The query parameter that fills the silence form; `None` if it would be too long.
     pub(super) prefill: Option<(&'static str, String)>,
@@ -56,6 +57,7 @@ impl Search<'_> {
         // Most rows have the same label names, so one lookup finds the row that an alert matches.
         let names: BTreeSet<Vec<Arc<str>>> = problems
             .iter()
+            .filter(|problem| !is_page(&problem.labels))
             .map(|it| it.labels.iter().map(|(name, _)| name.into()).collect())
             .collect();
         let mut matching: BTreeMap<&[u8], Vec<&Entry>> =
@@ -64,7 +66,9 @@ impl Search<'_> {
         for (_, entry) in cx.view.alerts.iter().filter(|it| !it.1.alert.is_resolved(cx.now)) {
             for names in &names {
                 entry.alert.labels.pick_into(names, &mut packed);
-                if let Some(alerts) = matching.get_mut(&*packed) {
+                if let Some(alerts) = matching.get_mut(&*packed)
+                    && !is_page(&entry.alert.labels)
+                {
                     alerts.push(entry);
                 }
             }
@@ -73,6 +77,9 @@ impl Search<'_> {
     }
 
     fn silence(&self, cx: Context<'_>, problem: &Problem<'_>, matching: &[&Entry]) -> RowSilence {
+        if is_page(&problem.labels) {
+            return RowSilence::default();
+        }
         let own = problem.labels.iter().flat_map(|(name, it)| Matcher::new(name, Op::Equal, it));
         let searched =
             self.filters.matchers.iter().filter(|it| problem.labels.get(it.name()).is_none());

@@ -18,6 +18,7 @@ use campana_model::on_call::{OnCallSchedule, Shift, timeline::TIMELINE};
 
 use super::{
     context::{About, Context, link},
+    hand_pages,
     layout::{self, Head, Tab},
     rendered::Rendered,
 };
@@ -66,7 +67,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
     let main = match (&*shown, choice.shift) {
         ([schedule], Some(shift)) => form::form(cx, schedule, shift),
         _ => html! {
-            h1 { "On-call" }
+            div.line { h1 { "On-call" } (hand_pages::create_link(cx)) }
             (layout::errors(&choice.refused))
             @if let Some(outcome) = choice.outcome { (outcome.show()) }
             @if choice.outcome == Some(OverrideOutcome::Created) {

@@ -7,6 +7,7 @@ use campana_config::access::Permission;
 use campana_labels::{Matcher, Matchers};
 use campana_model::{
     on_call::MaintenanceWindow,
+    page_label::is_page,
     silence::{Silence, State, States},
 };
 use campana_snapshot::View;
@@ -325,7 +326,8 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
     };
     let state = silence.state(cx.now);
     let title = title(silence);
-    let affected = cx.view.alerts_where(cx.now, |labels| silence.matches(labels));
+    let affected =
+        cx.view.alerts_where(cx.now, |labels| silence.matches(labels) && !is_page(labels));
     let main = html! {
         p.soft {
             a #back href=(cx.link("/silences", &[])) { "Silences" }

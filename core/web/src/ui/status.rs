@@ -18,6 +18,7 @@ use campana_labels::{
     parse::{self, ParseError},
     split_labels,
 };
+use campana_model::page_label::{PAGE_LABEL, exported, is_page};
 use campana_snapshot::{ClusterView, Scratch};
 use campana_template::subject_of;
 use maud::{Markup, html};
@@ -197,6 +198,10 @@ fn labels(cx: Context<'_>, text: &str) -> Result<Labels, LabelError> {
 
 fn routing(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
     let labels = test_labels.map(|text| labels(cx, text));
+    // The tester follows a posted alert, which cannot be a page by hand.
+    let is_renamed = matches!(&labels, Some(Ok(labels)) if is_page(labels));
+    let labels =
+        labels.map(|parsed| parsed.map(|own| if is_renamed { exported(&own) } else { own }));
     let mut matched = Vec::new();
     if let Some(Ok(labels)) = &labels {
         cx.view.config.tree.matches(labels, &mut matched);
@@ -218,6 +223,12 @@ fn routing(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
                 None => p.soft { "Enter an alert's labels to see which receivers are notified." },
                 Some(Err(why)) => p.error role="alert" { (why.to_string()) },
                 Some(Ok(labels)) => {
+                    @if is_renamed {
+                        p {
+                            "In a posted alert, " code { (PAGE_LABEL) } " gets the prefix "
+                            code { "exported_" } ". A page by hand takes none of these routes."
+                        }
+                    }
                     (outcome(cx, labels, &matched)) (pages(cx, labels, &matched))
                 },
             }
@@ -306,7 +317,7 @@ fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
 }
 
 fn tree(cx: Context<'_>, matched: &[RouteId]) -> Markup {
-    let count = cx.view.config.tree.all().len();
+    let count = cx.view.config.tree.iter().len();
     if count > DIAGRAM_ROUTES_MAX {
         return html! {
             p { "The tree has " (count) " routes, too many to display; "

@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 
 use campana_labels::Labels;
-use campana_model::alert::Entry;
+use campana_model::{alert::Entry, page_label::PAGE_LABEL};
 use campana_template::{is_object_label, object_label, subjects_of};
 use maud::{Markup, html};
 
@@ -15,16 +15,22 @@ use super::{
     problems::{shared_labels, worst},
 };
 
+/// Returns whether a label is left out of subjects: the name is shown apart, and the ID of a page by
+/// hand says nothing to a reader.
+pub(super) fn is_omitted(name: &str) -> bool {
+    name == "alertname" || name == PAGE_LABEL
+}
+
 /// Returns the subject of one alert, without its name.
 pub(super) fn subject(labels: &Labels) -> String {
-    subjects_of(&[labels], &|it| it == "alertname").concat()
+    subjects_of(&[labels], &is_omitted).concat()
 }
 
 /// Returns the subjects of the rows of a list, without their names and the labels that all share.
 pub(super) fn of_rows(rows: &[&Labels]) -> Vec<String> {
     let differ = rows.iter().any(|it| *it != rows[0]);
     let shared = shared_labels(rows.iter().copied().filter(|_| differ));
-    subjects_of(rows, &|it| it == "alertname" || shared.get(it).is_some())
+    subjects_of(rows, &|it| is_omitted(it) || shared.get(it).is_some())
 }
 
 /// Returns the labels that describe several alerts. If their objects differ, the object labels that
@@ -36,7 +42,7 @@ pub(super) fn common(shared: &Labels, example: &Labels, grouping: &Labels) -> La
         differing
             .is_some_and(|object| is_object_label(name) || name == "container" && object != "pod")
     };
-    shared.filter(|it| !is_exporters(it) || grouping.get(it).is_some())
+    shared.filter(|it| it != PAGE_LABEL && (!is_exporters(it) || grouping.get(it).is_some()))
 }
 
 /// Lists the most severe of some alerts. `more` returns the end of an alert's first line.
@@ -45,7 +51,7 @@ pub(super) fn list(cx: Context<'_>, alerts: &[&Entry], more: impl Fn(&Entry) -> 
     let labels = Vec::from_iter(shown.iter().map(|it| &it.alert.labels));
     let all = alerts.iter().map(|it| &it.alert.labels).filter(|_| alerts.len() > 1);
     let shared = shared_labels(all);
-    let subjects = subjects_of(&labels, &|it| it == "alertname" || shared.get(it).is_some());
+    let subjects = subjects_of(&labels, &|it| is_omitted(it) || shared.get(it).is_some());
     let common = labels.first().map(|it| subject(&common(&shared, it, &Labels::empty())));
     html! {
         @if let Some(common) = common.filter(|it| !it.is_empty()) {

@@ -1,8 +1,9 @@
-//! What the plain forms share: the field that identifies a submission, and the reason and the input
-//! of a form that was refused.
+//! What the plain forms share: the fields that identify a submission and its author, and the reason
+//! and the input of a form that was refused.
 
 use alloc::string::String;
 
+use campana_model::on_call::acknowledgement::ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX;
 use maud::{Markup, html};
 
 use super::{
@@ -39,6 +40,18 @@ impl<'a> Context<'a> {
 pub(super) fn id_field(cx: Context<'_>) -> Markup {
     let (seconds, nanos) = cx.now.parts();
     html! { input type="hidden" name="formId" value={ (seconds) "-" (nanos) }; }
+}
+
+/// Renders the required field with the user's name, which is fixed if they are signed in.
+pub(super) fn author_field(cx: Context<'_>) -> Markup {
+    html! {
+        div.field {
+            label for="author" { "Your name" }
+            input.in #author name="author" required autocomplete="name"
+                value=[cx.user().or(cx.filled("author"))] readonly[cx.user().is_some()]
+                maxlength=(ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX);
+        }
+    }
 }
 
 /// Says why the form of this page was refused, if it was.

@@ -1,9 +1,8 @@
 //! Whoever is paged can answer, and a grant's `override` can be limited to schedules.
 
-use campana_tests::http;
 use serde_json::{Value, json};
 
-use super::team::{EXTENSIONS, Team};
+use super::team::{EXTENSIONS, Team, selecting};
 
 /// Nobody's scope has the alerts of the team `web`.
 const ACCESS: &str = "
@@ -18,25 +17,9 @@ access:
 fn start() -> Team {
     let second = "schedules:\n- {name: web, location: UTC, fallback: chat, \
                   rotations: [{from: 2020-01-06, every: 1w, people: [bob]}]}";
-    Team::start_with(&(EXTENSIONS.replace("schedules:", second) + ACCESS))
-}
-
-impl Team {
-    fn send_as(&self, user: &str, method: &str, resource: &str, body: &Value) -> (u16, Value) {
-        let body = if body.is_null() { String::new() } else { body.to_string() };
-        let request = format!(
-            "{method} /api/v2/{resource} HTTP/1.1\r\nHost: localhost\r\nUser: {user}\r\n\
-             Content-Type: application/json\r\nContent-Length: {}\r\n\
-             Connection: close\r\n\r\n{body}",
-            body.len()
-        );
-        let response = http::raw(self.server.address(), request.as_bytes()).expect("a response");
-        (response.status, serde_json::from_str(&response.text()).unwrap_or_default())
-    }
-}
-
-fn selecting(name: &str, value: &str) -> Value {
-    json!({"createdBy": "x", "matchers": [{"name": name, "value": value, "isRegex": false}]})
+    let step = "escalations: [{receiver: chat, steps: [{after: 1h, receiver: duty}]}, ";
+    let extensions = EXTENSIONS.replace("schedules:", second).replace("escalations: [", step);
+    Team::start_with(&(extensions + ACCESS))
 }
 
 fn paging(receiver: &str) -> Value {
@@ -53,7 +36,8 @@ fn a_paged_person_may_answer_that_alert_and_no_other() {
     assert_eq!(team.send_as("ann", "POST", "escalations", &paging("duty")).0, 403);
     assert!(team.text(form).contains("outside your scope"));
 
-    assert_eq!(team.send_as("wes", "POST", "escalations", &paging("duty")).0, 200);
+    // The step of the chat pages ann with the alert itself.
+    assert_eq!(team.send_as("wes", "POST", "escalations", &slow).0, 200);
     team.wait_for(form, "Acknowledge 1 alert");
     team.post("alerts", &json!([{"labels": {"alertname": "Other", "team": "web"}}]));
     let (status, why) = team.send_as("ann", "POST", "acknowledgements", &selecting("team", "web"));
@@ -67,7 +51,7 @@ fn a_paged_person_may_answer_that_alert_and_no_other() {
 
     // Being paged gives bob no permission that he lacks altogether.
     assert_eq!(team.send_as("ann", "POST", "escalations", &paging("bob-push")).0, 200);
-    team.wait_for(form, "bob, paged");
+    team.wait_for("/?filter=alertname%3DSlow", "to bob-push");
     assert_eq!(team.send_as("bob", "POST", "acknowledgements", &slow).0, 403);
     let is_audited =
         |line: &String| line.contains("escalation.create") && line.contains("bob-push");

@@ -98,6 +98,24 @@ impl Team {
         assert_eq!(response.expect("a response").status, 200);
     }
 
+    pub(super) fn send_as(
+        &self,
+        user: &str,
+        method: &str,
+        resource: &str,
+        body: &Value,
+    ) -> (u16, Value) {
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        let request = format!(
+            "{method} /api/v2/{resource} HTTP/1.1\r\nHost: localhost\r\nUser: {user}\r\n\
+             Content-Type: application/json\r\nContent-Length: {}\r\n\
+             Connection: close\r\n\r\n{body}",
+            body.len()
+        );
+        let response = http::raw(self.server.address(), request.as_bytes()).expect("a response");
+        (response.status, serde_json::from_str(&response.text()).unwrap_or_default())
+    }
+
     pub(super) fn html(&self, user: &str, path: &str) -> String {
         let request = format!(
             "GET {path} HTTP/1.1\r\nHost: localhost\r\nUser: {user}\r\nConnection: close\r\n\r\n"
@@ -120,6 +138,11 @@ impl Team {
         let alerts = self.html("ann", &format!("/api/v2/alerts?filter=alertname={name}"));
         between(&alerts, "\"fingerprint\":\"", "\"")[0].to_owned()
     }
+}
+
+/// Returns a request for the alerts with a label.
+pub(super) fn selecting(name: &str, value: &str) -> Value {
+    json!({"createdBy": "x", "matchers": [{"name": name, "value": value, "isRegex": false}]})
 }
 
 /// Returns every part of a text that is between two others.

@@ -14,12 +14,13 @@ use super::{
     users::{USERS, basic},
 };
 
-const PERMISSIONS: [&str; 10] = [
+const PERMISSIONS: [&str; 11] = [
     "health",
     "metrics",
     "read",
     "post",
     "beat",
+    "page",
     "acknowledge",
     "silence",
     "override",
@@ -30,7 +31,8 @@ const PERMISSIONS: [&str; 10] = [
 pub(super) const PROXY: &str =
     "proxy: {from: [127.0.0.1], user_header: X-User, groups_header: X-Groups}";
 
-/// Every route: its methods, its path and its permission. `basic` is any identity.
+/// Every route: its methods, its path and the permissions of which it needs one.
+/// `basic` is any identity.
 const ROUTES: &[(&str, &str, &str)] = &[
     ("GET HEAD", "/-/healthy", "health"),
     ("GET HEAD", "/-/ready", "health"),
@@ -49,6 +51,8 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET HEAD", "/manual/README.html", "read"),
     ("GET HEAD", "/on-call", "read"),
     ("POST", "/on-call", "override"),
+    ("GET HEAD", "/page", "read"),
+    ("POST", "/page", "page acknowledge"),
     ("GET HEAD", "/settings", "read"),
     ("GET", "/sign-in", "basic"),
     ("GET HEAD", "/silences", "read"),
@@ -84,6 +88,9 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET", "/api/v2/overrides", "read"),
     ("POST", "/api/v2/overrides", "override"),
     ("DELETE", "/api/v2/overrides/{id}", "override"),
+    ("GET", "/api/v2/pages", "read"),
+    ("POST", "/api/v2/pages", "page"),
+    ("DELETE", "/api/v2/pages/{id}", "page acknowledge"),
     ("GET", "/api/v2/receivers", "read"),
     ("GET", "/api/v2/receivers/health", "read"),
     ("POST", "/api/v2/receivers/test", "admin"),
@@ -184,7 +191,7 @@ pub(super) fn every_route_needs_its_permission(name: &'static str) {
             for held in PERMISSIONS.into_iter().chain(["nothing"]) {
                 let got = status(&program, &line, &user(held));
                 let is_included = held == "admin" || (held, needed) == ("post", "beat");
-                if held == needed || is_included || needed == "basic" {
+                if needed.split(' ').any(|one| one == held) || is_included || needed == "basic" {
                     assert!(![401, 403, 405].contains(&got) && got < 500, "{line} {held}: {got}");
                 } else {
                     assert_eq!(got, 403, "{line} with {held}");

@@ -1,12 +1,13 @@
 //! `POST /api/v2/overrides`.
 
-use alloc::{format, sync::Arc};
+use alloc::format;
 
 use campana_base::time::{Timestamp, duration::parse_prometheus};
 use campana_model::on_call::OverrideDraft;
 
 use super::{
     ParseError, Parser, Refusal, expect_end, malformed, required, silence::TEXT, skip_field,
+    text_or_empty,
 };
 use crate::api::json::lossy;
 
@@ -27,9 +28,9 @@ fn read(parser: &mut Parser<'_>) -> Result<OverrideDraft, ParseError> {
     let mut draft = OverrideDraft::default();
     parser.object("value of type models.PostableOverride", |parser, key| {
         match &*key {
-            "schedule" => draft.schedule = name(parser)?,
-            "person" => draft.person = name(parser)?,
-            "createdBy" => draft.created_by = name(parser)?,
+            "schedule" => draft.schedule = text_or_empty(parser)?,
+            "person" => draft.person = text_or_empty(parser)?,
+            "createdBy" => draft.created_by = text_or_empty(parser)?,
             "startsAt" => draft.starts_at = time(parser)?,
             "endsAt" => draft.ends_at = time(parser)?,
             "duration" => {
@@ -60,8 +61,4 @@ fn time(parser: &mut Parser<'_>) -> Result<Option<Timestamp>, ParseError> {
     let fix = "write a time with an offset, such as 2027-01-04T09:00:00+01:00";
     let stamp = super::time(parser).map_err(|error| ParseError(format!("{}; {fix}", error.0)))?;
     Ok(stamp.map(|it| it.at))
-}
-
-fn name(parser: &mut Parser<'_>) -> Result<Arc<str>, ParseError> {
-    Ok(parser.text(TEXT)?.unwrap_or_default().into())
 }

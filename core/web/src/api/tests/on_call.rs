@@ -1,5 +1,7 @@
 //! Acknowledgements and escalations, through HTTP requests to an engine on virtual time.
 
+mod hand_pages;
+
 use alloc::sync::Arc;
 
 use campana_base::{
@@ -66,8 +68,12 @@ impl Server {
     /// Starts a server on which `Disk` fires for the instances `a` and `b`, and `Slow` for `a`.
     /// Only `Disk` escalates. Two minutes have passed, and the chat is notified.
     fn start() -> Self {
+        Self::start_with(EXTENSIONS)
+    }
+
+    fn start_with(extensions: &str) -> Self {
         let settings = Settings::default();
-        let text = join_extensions(CONFIG.as_bytes(), "extensions.yml", EXTENSIONS.as_bytes());
+        let text = join_extensions(CONFIG.as_bytes(), "extensions.yml", extensions.as_bytes());
         let config = Arc::new(load_config(&text, &settings).expect("valid"));
         let start =
             Start::new(Arc::new(simulation_settings(&settings)), config, Seed::from_number(0));
@@ -470,7 +476,9 @@ fn an_escalation_form_shows_a_new_acknowledgement_first_and_counts_once() {
 #[test]
 fn another_origin_cannot_change_anything_without_a_preflight() {
     let mut server = Server::start();
-    for target in ["/api/v2/receivers/test?receiver=chat", "/api/v2/heartbeats/a", "/-/reload"] {
+    for target in
+        ["/api/v2/receivers/test?receiver=chat", "/api/v2/heartbeats/a", "/-/reload", "/page"]
+    {
         let headers = [("Origin", "https://other.example")];
         let Admit::Respond(response) = server.site.admit(&head("POST", target, &headers)) else {
             panic!("{target} is admitted");
@@ -515,4 +523,20 @@ fn an_integration_has_a_delay_histogram_from_its_first_delivery() {
     assert_eq!(receivers(&mut server, "campana_receiver_failing"), ["chat", "lead", "phone"]);
     server.play_until(20);
     assert_eq!(receivers(&mut server, histogram), ["chat", "phone"]);
+}
+
+#[test]
+fn a_single_post_is_promised_no_round_after_its_last_step() {
+    let mut server = Server::start_with(&format!("{EXTENSIONS}  repeat: 30m\n"));
+    let labels = json!({"alertname": "Once", "instance": "a", "severity": "page"});
+    server.post("/api/v2/alerts", &json!([{"labels": labels}]));
+    let alert = format!("/alerts/{}", server.fingerprint("Once", "a"));
+    server.play_until(30);
+    assert!(server.read(&alert).contains("Next: lead at 08:48"));
+    server.play_until(55);
+    let page = server.read(&alert);
+    assert!(page.contains("firing for"), "{page}");
+    for promise in ["Next:", "will be notified", "if nothing changes"] {
+        assert!(!page.contains(promise), "{promise}: {page}");
+    }
 }

@@ -14,10 +14,11 @@ use campana_base::{
     time::duration::{format_prometheus, parse_prometheus},
 };
 use campana_config::access::Permission;
-use campana_labels::Matcher;
+use campana_labels::{Labels, Matcher, Matchers, Op};
 use campana_model::{
     alert::Entry,
-    on_call::acknowledgement::{ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
+    on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
+    page_label::{PAGE_LABEL, is_page, page_id},
 };
 use maud::{Markup, html};
 
@@ -31,7 +32,7 @@ use crate::ui::{
     people,
     problems::worst,
     seen, subjects,
-    submission::id_field,
+    submission::{author_field, id_field},
 };
 
 /// The durations that the form offers besides the configured one, in hours.
@@ -103,15 +104,7 @@ pub(super) fn form(
     action: &str,
     receiver: Option<&str>,
 ) -> Markup {
-    let shown: BTreeSet<u64> = firing.iter().map(|it| it.nflog_hash).collect();
-    let others = cx.view.alerts.iter().map(|(_, entry)| entry);
-    let others =
-        others.filter(|it| !it.alert.is_resolved(cx.now) && !shown.contains(&it.nflog_hash));
-    let selected = firing.iter().map(|it| &it.alert.labels).collect();
-    let required = cx.scope_labels(Permission::Acknowledge);
-    let Some(sets) =
-        cover(filter, &required, selected, others.map(|it| &it.alert.labels).collect())
-    else {
+    let Some(sets) = matcher_sets(cx, filter, firing) else {
         return html! {
             p.error #verdict role="alert" {
                 "One request cannot select exactly these alerts, because it would need too many \
@@ -130,12 +123,7 @@ pub(super) fn form(
             @for set in &sets { input type="hidden" name="matchers" value=(set.to_string()); }
             input type="hidden" name="fingerprints" value=(seen::fingerprints(firing));
             input type="hidden" name="seenAt" value=(seen::time(firing, cx.now));
-            div.field {
-                label for="author" { "Your name" }
-                input.in #author name="author" required autocomplete="name"
-                    value=[cx.user().or(cx.filled("author"))] readonly[cx.user().is_some()]
-                    maxlength=(ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX);
-            }
+            (author_field(cx))
             div.field {
                 label for="comment" { "Comment (optional)" }
                 input.in #comment name="comment" value=[cx.filled("comment")]
@@ -146,19 +134,47 @@ pub(super) fn form(
                 div.acts { button.main type="submit" { (button) } }
                 p.soft {
                     "Stops repeats and escalation. New alerts and resolutions are still sent."
+                    @if firing.iter().any(|entry| is_page(&entry.alert.labels)) {
+                        " A page by hand resolves when its acknowledgement runs out."
+                    }
                 }
             } @else {
                 input type="hidden" name="escalate" value="now";
                 div.acts { button.main.escalate type="submit" { bdi { (button) } } }
                 @if let Some(receiver) = receiver {
                     input type="hidden" name="receiver" value=(receiver);
-                    p.soft { "Ends any acknowledgement, and pages this receiver at once." }
+                    p.soft {
+                        "Sends a page of its own, which escalates until that team answers. The \
+                        alerts keep their acknowledgement and their escalation."
+                    }
                 } @else {
                     p.soft { "Ends any acknowledgement, and sends the next step without its wait." }
                 }
             }
         }
     }
+}
+
+/// Returns a matcher set that names each page by hand among the `firing` alerts, and sets that
+/// match exactly the other alerts. The form's fingerprints keep out the copies that these match.
+fn matcher_sets(cx: Context<'_>, filter: &[Matcher], firing: &[&Entry]) -> Option<Vec<Matchers>> {
+    let all = firing.iter().map(|entry| &entry.alert.labels);
+    let (paged, ordinary): (Vec<&Labels>, Vec<_>) = all.partition(|labels| is_page(labels));
+    let mut sets = Vec::new();
+    if !ordinary.is_empty() {
+        let shown = BTreeSet::from_iter(firing.iter().map(|entry| entry.nflog_hash));
+        let others = cx.view.alerts.iter().map(|(_, entry)| entry).filter(|entry| {
+            !entry.alert.is_resolved(cx.now)
+                && !shown.contains(&entry.nflog_hash)
+                && cx.view.hand_pages().of_alert(entry.nflog_hash).is_none()
+        });
+        let others = others.map(|entry| &entry.alert.labels).collect();
+        sets = cover(filter, &cx.scope_labels(Permission::Acknowledge), ordinary, others)?;
+    }
+    for id in BTreeSet::from_iter(paged.into_iter().filter_map(page_id)) {
+        sets.push(Matchers::new(Vec::from([Matcher::new(PAGE_LABEL, Op::Equal, id).ok()?])));
+    }
+    Some(sets)
 }
 
 /// Names the alerts in one line, since their list follows the form.

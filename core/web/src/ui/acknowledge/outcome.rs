@@ -1,21 +1,22 @@
 //! The result of a submitted form, which the redirect passes to the page in its query.
 
-use alloc::{string::String, vec::Vec};
+use alloc::{collections::BTreeSet, string::String, vec::Vec};
 
 use campana_base::{id::AlertId, time::Timestamp};
 use campana_model::alert::Entry;
 use maud::{Markup, html};
 
-use super::{PATH, Query, last, without};
+use super::{PATH, Query, last, receiver, without};
 use crate::ui::{
     context::{About, Context, link},
-    formatting::plural,
+    formatting::{plural, short},
+    hand_pages,
 };
 
 /// The query parameter with the outcome.
 pub(super) const DONE: &str = "done";
 
-/// The query parameter with the ID of the acknowledgement or the escalation that it is about.
+/// The query parameter with the ID of the acknowledgement, escalation or page that it is about.
 const RECORD: &str = "record";
 
 /// The result of a submitted form, as the value of its query parameter.
@@ -52,8 +53,11 @@ pub(super) fn about<'a>(query: &'a Query, id: &'a str) -> Vec<(&'a str, &'a str)
 pub(super) fn alerts(cx: Context<'_>, query: &Query) -> Vec<AlertId> {
     let Some(id) = last(query, RECORD) else { return Vec::new() };
     let acknowledgement = cx.view.acknowledgements().get(id);
+    let copies = cx.view.hand_pages().get(id).into_iter().flat_map(|page| &page.alerts);
+    let originals = BTreeSet::from_iter(copies.filter_map(|copy| Some(copy.original?.hash)));
     let is_covered = |entry: &Entry| match acknowledgement {
         Some(it) => it.alerts.binary_search(&entry.nflog_hash).is_ok(),
+        None if !originals.is_empty() => originals.contains(&entry.nflog_hash),
         None => cx.view.manual_escalations(entry, Timestamp::EPOCH).iter().any(|it| *it.id == *id),
     };
     cx.view.alerts.iter().filter(|it| is_covered(it.1)).map(|it| AlertId(it.0)).collect()
@@ -62,18 +66,30 @@ pub(super) fn alerts(cx: Context<'_>, query: &Query) -> Vec<AlertId> {
 /// Says what the last action did. The rest of the page has the current state, which may differ.
 pub(super) fn show(cx: Context<'_>, query: &Query) -> Markup {
     let failed = |text| html! { p.error #outcome role="alert" { (text) } };
+    let still_open = |ids: &[AlertId]| {
+        let pages = hand_pages::with_copies_of(cx, cx.entries(ids));
+        html! { @if let Some(text) = hand_pages::still_open(cx, &pages) { " " bdi { (text) } } }
+    };
     let text = match last(query, DONE).map(Outcome) {
+        Some(Outcome::ESCALATED) if let Some(receiver) = receiver::chosen(query) => html! {
+            "You paged " bdi { (short(receiver, 60)) } ". The page escalates until that team \
+            answers, and the alerts keep their acknowledgement."
+        },
         Some(it @ (Outcome::ACKNOWLEDGED | Outcome::ESCALATED)) => html! {
             // Behind a load balancer, this member may not have the record yet.
-            @let count = alerts(cx, query).len();
+            @let ids = alerts(cx, query);
+            @let count = ids.len();
             "You " (it.0) " " @if count == 0 { "the alerts" } @else { (plural(count, "alert")) } "."
             @let known = cx.view.acknowledgements();
             @let own = last(query, RECORD).and_then(|id| known.get(id));
             @if own.is_some_and(|own| !known.is_active(own, cx.now)) {
                 " That acknowledgement has ended."
             }
+            (still_open(&ids))
         },
-        Some(Outcome::UNACKNOWLEDGED) => html! { "You ended the acknowledgement." },
+        Some(Outcome::UNACKNOWLEDGED) => {
+            html! { "You ended the acknowledgement." (still_open(&alerts(cx, query))) }
+        }
         Some(Outcome::ALREADY_ENDED) => {
             html! { "The acknowledgement had already ended, so nothing was changed." }
         }

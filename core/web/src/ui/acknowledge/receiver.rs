@@ -24,7 +24,7 @@ pub(super) fn chosen(query: &Query) -> Option<&str> {
 /// Returns the label of the button that pages a receiver for the `allowed` alerts, if any.
 pub(super) fn button(cx: Context<'_>, receiver: &str, allowed: &[&Entry]) -> Option<String> {
     let who = people::paged_by(cx, &receiver.into(), cx.now);
-    (!allowed.is_empty()).then(|| format!("Escalate now to {who}"))
+    (!allowed.is_empty()).then(|| format!("Page {who} now"))
 }
 
 /// Renders the form that chooses a receiver. Those with an `on_call` key come first.

@@ -106,7 +106,7 @@ async function setsOfAlert(alert) {
 // Returns the matcher sets of a row's checkbox, unless they now match an alert that the row did not have. A row
 // with one alert then gets the current sets of that alert.
 async function setsOfRow({ name, value, dataset: { labels, seen, only } }) {
-  if (!seen) throw new Error("The alerts are outside your scope");
+  if (!seen) throw new Error("The alerts are outside your scope, or a page by hand");
   if (labels && wasSeen(await previewOf({ [name]: value }), seen)) {
     const sets = JSON.parse(labels);
     return Array.isArray(sets[0]) ? sets : [sets];
@@ -148,6 +148,9 @@ async function hush(button, word) {
 const acknowledgementsOf = (read) =>
   one("[data-acknowledgements]", read)?.dataset.acknowledgements.split(" ").filter(Boolean) ?? [];
 
+// Returns the sentence about the pages by hand that an action on an acknowledge page leaves open, after a space.
+const stillOpen = (read) => ` ${one("[data-still-open]", read)?.dataset.stillOpen ?? ""}`.trimEnd();
+
 const unacknowledge = (id) => json("DELETE", `/api/v2/acknowledgements/${encodeURIComponent(id)}`);
 
 // Acknowledges the alerts of a problem, of all selected problems, or of an alert's page. The acknowledge page has the
@@ -160,6 +163,7 @@ async function take(button, word) {
   if (!createdBy) return;
   // An alert can be in several rows.
   const created = [];
+  let openPages = "";
   const post = async (link) => {
     const seen = new URLSearchParams({ seen: link.dataset.acknowledge, seenAt: link.dataset.at });
     const read = await page(`${link.href}&${seen}`, "#main");
@@ -173,10 +177,12 @@ async function take(button, word) {
     const fingerprints = one("[name=fingerprints]", read).value.split(",");
     const body = { matcherSets: JSON.parse(covers), fingerprints, seenAt: link.dataset.at, createdBy };
     created.push((await json("POST", "/api/v2/acknowledgements", body)).acknowledgementID);
+    // Several rows may include the page itself.
+    if (links.length === 1) openPages = stillOpen(read);
     return created.at(-1);
   };
   const part = links.length < places.length ? ` ${links.length} of ${places.length} problems` : "";
-  await carryOut(links, post, `Acknowledged${part}. Repeats and escalation are stopped.`, unacknowledge);
+  await carryOut(links, post, `Acknowledged${part}. Repeats and escalation are stopped.`, unacknowledge, () => openPages);
 }
 
 // Ends the acknowledgements of a problem or of an alert's page, unless it has others by now.
@@ -184,14 +190,16 @@ async function leave(button, ids) {
   const question = "The acknowledgement also covers other alerts. Remove it for all of them?";
   if ("others" in button.dataset && !(await ask(question, "Unacknowledge all"))) return;
   const shown = new Set(ids.split(" "));
-  const active = acknowledgementsOf(await page(button.dataset.link, "#main"));
+  const read = await page(button.dataset.link, "#main");
+  const active = acknowledgementsOf(read);
   const isSeen = active.every((id) => shown.has(id));
   const { done, text } = await each(isSeen ? active : [], unacknowledge);
   await refresh(true);
   if (!isSeen) return notice("The acknowledgement has changed. Check it, and try again.");
   if (!active.length) return notice("The acknowledgement had already ended, or the alerts have changed.");
   if (done.length) changedAt = performance.now();
-  notice(text || (done.length > 1 ? `${done.length} acknowledgements removed.` : "Acknowledgement removed."));
+  const removed = done.length > 1 ? `${done.length} acknowledgements removed.` : "Acknowledgement removed.";
+  notice(text || removed + stillOpen(read));
 }
 
 const silencesOf = (button, word) =>

@@ -8,7 +8,7 @@ function dress(within) {
   for (const input of every("[data-complete]:not([role])", within)) combo(input);
   for (const [selector, work] of /** @type {[string, any][]} */ ([
     ["#silence", dressSilenceForm],
-    ["#acknowledge, #escalate", dressAuthor],
+    ["#acknowledge, #escalate, #page-team", dressAuthor],
     ["#page-to", dressReceiverChoice],
     ["#take", dressTake],
     ["#settings", dressSettings],

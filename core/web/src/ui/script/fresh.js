@@ -163,7 +163,7 @@ const counterpart = (form, next) => one(`form#${form.getAttribute("id")}`, next)
 // The hidden fields of a form to fill in say what the user saw, so only the user updates them. Such a form is removed
 // only if the user has not begun it. Returns what is held back, in words.
 function holdForms(next, held) {
-  const versions = "[name=fingerprints], [name=acknowledgements], [name=overrides]";
+  const versions = "[name=fingerprints], [name=acknowledgements], [name=overrides], .choice";
   const meaning = (form) => String(every(`p, button, ${versions}`, form).map((part) => part.textContent || part.value));
   const refusal = one("#refused");
   if (refusal) held.push(refusal);
