@@ -61,7 +61,11 @@ const FORMS = {
     },
   ],
   "hand_pages/create.rs": [
-    { form: "#page-team", path: "/page?receiver=on-call", sends: /^POST \/page formId=.*&receiver=on-call&summary=ann/ },
+    {
+      form: "#page-team",
+      path: "/page?receiver=on-call",
+      sends: /^POST \/page formId=.*&receiver=on-call&summary=ann/,
+    },
   ],
   "hand_pages/resolve.rs": [{ form: "#resolve", path: "/?q=EnterPage", reach: follow("a:text('Resolve…')") }],
   "history.rs": [
@@ -155,7 +159,11 @@ export const forms = {
       createdBy: "ann",
       duration: "1h",
     });
-    const { pageID } = await post(url, "/api/v2/pages", { receiver: "on-call", summary: "EnterPage", createdBy: "ann" });
+    const { pageID } = await post(url, "/api/v2/pages", {
+      receiver: "on-call",
+      summary: "EnterPage",
+      createdBy: "ann",
+    });
     const { page, close } = await open(browser);
     // With a listener, the browser shows no file dialog.
     page.on("filechooser", () => {});

@@ -43,7 +43,16 @@ const scripted = {
   ...handPages,
   ...scriptedHandPages,
 };
-const unscripted = { ...noscript, ...formCoverage, ...plainChanges, ...schedules, ...responder, ...forms, ...storms, ...handPages };
+const unscripted = {
+  ...noscript,
+  ...formCoverage,
+  ...plainChanges,
+  ...schedules,
+  ...responder,
+  ...forms,
+  ...storms,
+  ...handPages,
+};
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;
 const TEST_TIMEOUT = 300000;

@@ -527,7 +527,7 @@ fn an_integration_has_a_delay_histogram_from_its_first_delivery() {
 
 #[test]
 fn a_single_post_is_promised_no_round_after_its_last_step() {
-    let mut server = Server::start_with(&format!("{EXTENSIONS}  repeat: 30m\n"));
+    let mut server = Server::start_with(&format!("{EXTENSIONS}  repeat: 1h\n"));
     let labels = json!({"alertname": "Once", "instance": "a", "severity": "page"});
     server.post("/api/v2/alerts", &json!([{"labels": labels}]));
     let alert = format!("/alerts/{}", server.fingerprint("Once", "a"));

@@ -182,7 +182,13 @@ async function take(button, word) {
     return created.at(-1);
   };
   const part = links.length < places.length ? ` ${links.length} of ${places.length} problems` : "";
-  await carryOut(links, post, `Acknowledged${part}. Repeats and escalation are stopped.`, unacknowledge, () => openPages);
+  await carryOut(
+    links,
+    post,
+    `Acknowledged${part}. Repeats and escalation are stopped.`,
+    unacknowledge,
+    () => openPages,
+  );
 }
 
 // Ends the acknowledgements of a problem or of an alert's page, unless it has others by now.
