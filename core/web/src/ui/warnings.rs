@@ -159,10 +159,13 @@ fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
             anchor: "#configuration",
         });
     }
-    for receiver in cx.view.config.receivers.iter().filter(|it| cx.view.config.is_detached(it)) {
+    // A receiver without a route can be meant for pages by hand.
+    let detached = cx.view.config.receivers.iter().filter(|it| cx.view.config.is_detached(it));
+    let is_paged = |name: &str| cx.view.hand_pages().iter().any(|page| *page.receiver == *name);
+    for receiver in detached.filter(|receiver| !is_paged(&receiver.name)) {
         all.push(Warning {
             summary: format!("No route uses receiver {}", receiver.name),
-            details: "Its on-call settings page nobody; use the same name in both files"
+            details: "Only a page by hand can reach it; use the same name in both files"
                 .to_string(),
             anchor: "#configuration",
         });

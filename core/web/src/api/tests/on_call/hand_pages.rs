@@ -205,3 +205,12 @@ fn a_filter_that_matches_only_pages_leads_to_them() {
     let page = server.read("/acknowledge?filter=alertname%3DPage");
     assert!(page.contains("Only pages by hand match, and they are still open."), "{page}");
 }
+
+#[test]
+fn a_paged_receiver_is_not_reported_as_unused() {
+    let mut server = Server::start_with(PEOPLE);
+    let warning = "No route uses receiver duty";
+    assert!(server.read("/").contains(warning));
+    server.create(PAGES, &request("Help"));
+    assert!(!server.read("/").contains(warning));
+}
