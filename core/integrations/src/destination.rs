@@ -30,6 +30,25 @@ const RECIPIENT_KEYS: &str = "agent_id channel device issue_type phone_number pr
     target_arn to to_party to_tag to_user topic topic_arn";
 
 impl Job {
+    /// Returns a job that is never sent, with just enough to render its destination.
+    #[doc(hidden)]
+    pub fn for_addressing(
+        integration: &Arc<Integration>,
+        notification: &Arc<Notification>,
+        templates: &Set,
+    ) -> Self {
+        Self {
+            notification: notification.clone(),
+            integration: integration.clone(),
+            reason: Reason::Unknown,
+            user_agent: Arc::default(),
+            environment: Arc::default(),
+            hostname: Arc::default(),
+            templates: templates.clone(),
+            stored: BTreeMap::new(),
+        }
+    }
+
     /// Identifies the endpoint that a circuit breaker may treat as one: the URL or mail server, and
     /// the settings that decide whether a connection to it succeeds. Renders templates.
     pub fn endpoint(&self, now: Timestamp) -> u64 {
@@ -100,16 +119,7 @@ pub fn host_of(
     templates: &Set,
     now: Timestamp,
 ) -> u64 {
-    let job = Job {
-        notification: notification.clone(),
-        integration: integration.clone(),
-        reason: Reason::Unknown,
-        user_agent: Arc::default(),
-        environment: Arc::default(),
-        hostname: Arc::default(),
-        templates: templates.clone(),
-        stored: BTreeMap::new(),
-    };
+    let job = Job::for_addressing(integration, notification, templates);
     // The address of a mail server is only a host and a port.
     let is_email = matches!(integration.kind, Kind::Email(_));
     let extent = if is_email { Extent::Whole } else { Extent::OnlyHosts };

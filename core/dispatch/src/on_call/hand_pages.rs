@@ -2,6 +2,7 @@
 //! resolves their alerts, as that of heartbeats does.
 
 pub(super) mod copies;
+mod destination;
 pub(super) mod monitor;
 pub mod responders;
 
@@ -84,6 +85,9 @@ impl Request<'_> {
         alerts.sort_by_key(|alert| alert.hash);
         // Two pages for one alert have copies that differ only in the label which this one replaces.
         alerts.dedup_by_key(|alert| alert.hash);
+        if !destination::exists(cx, &self.id, &alerts) {
+            return Err(PageError::NoDestination(self.receiver.clone()));
+        }
         let page = HandPage {
             id: self.id.clone(),
             receiver: self.receiver.clone(),

@@ -73,6 +73,12 @@ pub enum PageError {
     /// The receiver has neither an integration nor an `on_call` key.
     #[error("receiver {0:?} notifies nobody; name one with an integration or on_call")]
     EmptyReceiver(Arc<str>),
+    /// No integration of the receiver, or of its person on call, can address the page.
+    #[error(
+        "receiver {0:?} cannot deliver this page: with the page's labels, its destination would be \
+         empty or invalid; page another receiver"
+    )]
+    NoDestination(Arc<str>),
     /// The receiver has the maximum number of unanswered pages.
     #[error(
         "receiver {0:?} has {UNANSWERED_PAGES_MAX} unanswered pages, which is the limit; resolve \
