@@ -197,36 +197,36 @@ impl Target {
     }
 
     fn template(&self, text: &str) -> Vec<(usize, String)> {
-        let check =
-            |symbol: Symbol| match symbol {
-                Symbol::Function(name) => self
-                    .lacks(&format!("the template function {name}"), versions::of_function(&name)),
-                Symbol::Field(name) => {
-                    let since = match &*name {
-                        "AcknowledgeURL" | "SilenceURL" | "AcknowledgedBy" | "EscalationStep"
-                        | "Headline" | "IsNew" | "IsRecovery" | "IsSummary" | "LeadingAlerts"
-                        | "LeadingNames" | "NewAlerts" | "ReplyCode" | "Subject" | "Summary"
-                        | "OnCall" | "OnCallNext" | "OnCallSchedule" | "UnacknowledgedFor"
-                        | "UnchangedAlerts" | "EscalatedBy" | "EscalationComment"
-                        | "PastPeriod" => None,
-                        "NotificationReason" => Some(32),
-                        "RouteLabels" | "Join" => Some(34),
-                        _ => return None,
-                    };
-                    self.lacks(&format!("the template field .{name}"), since)
-                }
-                Symbol::Template(name) => {
-                    let is_own = name.trim_start_matches('_').starts_with("campana");
-                    let since = (!is_own).then(|| versions::of_template(&name));
-                    let is_default = self.defined.names().all(|it| *it != *name);
-                    self.lacks(&format!("the template {name:?}"), since).filter(|_| is_default)
-                }
-                Symbol::ExtendedAddDuration => Some(
-                    "Alertmanager's addDuration takes a string such as \"1h\", and then the time"
-                        .into(),
-                ),
-                _ => None,
-            };
+        let check = |symbol: Symbol| match symbol {
+            Symbol::Function(name) => {
+                self.lacks(&format!("the template function {name}"), versions::of_function(&name))
+            }
+            Symbol::Field(name) => {
+                let since = match &*name {
+                    "AcknowledgeURL" | "SilenceURL" | "AcknowledgedBy" | "EscalationStep"
+                    | "Headline" | "IsNew" | "IsRecovery" | "IsSummary" | "LeadingAlerts"
+                    | "LeadingNames" | "NewAlerts" | "ReplyCode" | "Subject" | "Summary"
+                    | "OnCall" | "OnCallNext" | "OnCallSchedule" | "UnacknowledgedFor"
+                    | "UnchangedAlerts" | "EscalatedBy" | "EscalationComment" | "PastPeriod"
+                    | "PageNote" | "WithoutPageNote" => None,
+                    "NotificationReason" => Some(32),
+                    "RouteLabels" | "Join" => Some(34),
+                    _ => return None,
+                };
+                self.lacks(&format!("the template field .{name}"), since)
+            }
+            Symbol::Template(name) => {
+                let is_own = name.trim_start_matches('_').starts_with("campana");
+                let since = (!is_own).then(|| versions::of_template(&name));
+                let is_default = self.defined.names().all(|it| *it != *name);
+                self.lacks(&format!("the template {name:?}"), since).filter(|_| is_default)
+            }
+            Symbol::ExtendedAddDuration => Some(
+                "Alertmanager's addDuration takes a string such as \"1h\", and then the time"
+                    .into(),
+            ),
+            _ => None,
+        };
         symbols(text).into_iter().filter_map(|(line, it)| Some((line, check(it)?))).collect()
     }
 }

@@ -18,6 +18,7 @@ use campana_yaml::{Abort, Cursor};
 use serde_json::Value as Json;
 
 use crate::{
+    News,
     data::{AlertLimit, Data},
     destination::Identity,
     json::Object,
@@ -115,13 +116,13 @@ impl Service for IncidentioConfig {
         let mut render = context.render_limited(AlertLimit::of_setting(self.max_alerts));
         let mut metadata = render.texts(&self.metadata);
         render.finish()?;
-        let mut json = write_body(&render.data, &metadata);
+        let mut json = write_body(&render.data, context.news, &metadata);
         if json.len() > BODY_MAX {
             // As in Alertmanager: keep only one alert, and leave the common labels unchanged.
             render.data = render.ranked();
             render.data.truncated += render.data.alerts.len() as u64 - 1;
             render.data.alerts.truncate(1);
-            json = write_body(&render.data, &metadata);
+            json = write_body(&render.data, context.news, &metadata);
             render.warn(format!("the body must be at most {BODY_MAX} bytes; sent the first alert"));
         }
         if json.len() > BODY_MAX {
@@ -135,7 +136,7 @@ impl Service for IncidentioConfig {
             let mut data = render.data;
             data.alerts = [&first].into();
             data.common_annotations = shorten_all(&data.common_annotations);
-            json = write_body(&data, &metadata);
+            json = write_body(&data, context.news, &metadata);
         }
         let url = match &self.url {
             Some(url) => &*url.0,
@@ -161,8 +162,8 @@ fn shorten_all(annotations: &Labels) -> Labels {
 }
 
 /// Writes a webhook body with the metadata added.
-fn write_body(data: &Data<'_>, metadata: &BTreeMap<String, String>) -> String {
-    let mut json = body::write(data, "1");
+fn write_body(data: &Data<'_>, news: &News, metadata: &BTreeMap<String, String>) -> String {
+    let mut json = body::write(data, news, "1");
     if !metadata.is_empty() {
         let mut object = Object::new();
         for (name, value) in metadata {

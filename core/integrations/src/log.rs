@@ -1,12 +1,12 @@
 //! The `log` integration: a notification as one line of the log.
 
-use alloc::{format, string::ToString as _, sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, format, string::ToString as _, sync::Arc, vec::Vec};
 
 use campana_base::event::Event;
 use campana_client::{Outcome, redactor::shorten, schema::schema};
 
 use crate::{
-    Job,
+    Job, News,
     data::Data,
     destination::Identity,
     service::{AttemptContext, NextAction, Service},
@@ -34,13 +34,14 @@ impl Service for LogConfig {
     fn identify_destination(&self, _id: &mut Identity<'_>) {}
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        Ok(NextAction::Print(print(context.job)))
+        Ok(NextAction::Print(print(context.job, context.news)))
     }
 }
 
 /// Builds the log event: the receiver, the numbers of firing and resolved alerts, and the labels of
-/// the first alerts, in the order in which a webhook would list them.
-fn print(job: &Job) -> Event {
+/// the first alerts, in the order in which a webhook would list them. The authors and texts of
+/// pages by hand follow them.
+fn print(job: &Job, news: &News) -> Event {
     let data = Data::new(job);
     let resolved = data.alerts.iter().filter(|entry| entry.resolved).count();
     let mut alerts: Vec<Arc<str>> = data
@@ -52,6 +53,9 @@ fn print(job: &Job) -> Event {
     if data.alerts.len() > LOG_ALERTS_MAX {
         alerts.push(format!("and {} more", data.alerts.len() - LOG_ALERTS_MAX).into());
     }
+    let listed = data.alerts.iter().take(LOG_ALERTS_MAX);
+    let pages = BTreeSet::from_iter(listed.filter_map(|entry| news.page_of(entry)));
+    alerts.extend(pages.into_iter().map(|page| page.sentence().into()));
     Event::Notification {
         receiver: job.notification.receiver.clone(),
         status: data.status().into(),
@@ -76,7 +80,8 @@ mod tests {
     };
 
     fn notification(alerts: Vec<crate::NotificationAlert>) -> (u64, u64, Vec<Arc<str>>, Arc<str>) {
-        match print(&job(alerts, Kind::Log(Default::default()), HttpConfig::default())) {
+        let job = job(alerts, Kind::Log(Default::default()), HttpConfig::default());
+        match print(&job, &News::default()) {
             Event::Notification { receiver, status, reason, firing, resolved, alerts, .. } => {
                 assert_eq!((&*receiver, &*reason), ("x", "first notification"));
                 (firing, resolved, alerts, status)

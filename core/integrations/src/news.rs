@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use campana_base::time::Timestamp;
 use campana_labels::{Labels, Severity, nflog::Reason};
-use campana_template::{Changes, Duty};
+use campana_template::{Changes, Duty, PageRequest};
 
 use crate::{NotificationAlert, data::Data};
 
@@ -27,6 +27,8 @@ pub struct News {
     pub unacknowledged_for: Duration,
     /// The time, the author and the comment of the manual escalation that made the step due.
     pub request: Option<(Timestamp, Arc<str>, Arc<str>)>,
+    /// The hash of each alert of a page by hand with that page, in ascending order.
+    pub pages: Vec<(u64, PageRequest)>,
     /// The hash of each acknowledged firing alert with the author, in ascending order.
     pub acknowledged: Vec<(u64, Arc<str>)>,
     /// In a summary of old pages and its resolution, when their alerts fired.
@@ -89,6 +91,12 @@ impl News {
         Some(&self.acknowledged[index].1)
     }
 
+    /// Returns the page by hand that an alert belongs to.
+    pub(super) fn page_of(&self, alert: &NotificationAlert) -> Option<&PageRequest> {
+        let index = self.pages.binary_search_by_key(&alert.hash, |(hash, _)| *hash).ok()?;
+        self.pages.get(index).map(|(_, page)| page)
+    }
+
     /// Returns whether resolutions are the only reason for a notification of these alerts.
     pub(super) fn is_recovery<'a>(
         &self,
@@ -117,7 +125,9 @@ impl News {
             let id = alert.fingerprint.0;
             changes.unchanged.extend((!self.is_new(alert)).then_some(id));
             changes.acknowledged.extend(self.acknowledged_by(alert).map(|it| (id, it.clone())));
+            changes.pages.extend(self.page_of(alert).map(|page| (id, page.clone())));
         }
+        changes.pages.sort_unstable();
         changes.unchanged.sort_unstable();
         changes.acknowledged.sort_unstable();
         changes.is_recovery = self.is_recovery(data.alerts.iter().copied(), data.reason);

@@ -15,7 +15,7 @@ use crate::{
 
 /// The longest author and comment of a manual escalation in a message. Longer ones are cut, so that
 /// the alerts and the link keep their room.
-const AUTHOR_CHARS_MAX: usize = 40;
+pub(super) const AUTHOR_CHARS_MAX: usize = 40;
 const COMMENT_CHARS_MAX: usize = 200;
 
 /// The facts about one message that are not in its [`Data`]. By default, every alert is new.
@@ -38,6 +38,8 @@ pub struct Changes {
     pub unacknowledged_for: Duration,
     /// The author and the comment, if the step was requested by hand.
     pub request: Option<(Text, Text)>,
+    /// The fingerprints of the alerts that belong to pages by hand, ascending, with those pages.
+    pub pages: Vec<(u64, PageRequest)>,
     /// The code with which a reply acknowledges.
     pub reply_code: Option<Text>,
     /// The time of the notification, which its retries keep while they have the same alerts.
@@ -59,6 +61,17 @@ pub struct Duty {
     pub person: Text,
     /// The following person of the rotation.
     pub next: Text,
+}
+
+/// The author and the text of a page by hand.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PageRequest {
+    /// Who has paged.
+    pub author: Text,
+    /// The summary, or the comment on the copies, which may be empty.
+    pub text: Text,
+    /// Whether the page has copies of alerts.
+    pub has_copies: bool,
 }
 
 impl Changes {
@@ -114,12 +127,16 @@ impl Changes {
         !has(&self.unchanged, alert)
     }
 
-    /// Returns the alerts that are the reason for the message.
     fn leading(&self, data: &Data) -> Value {
+        Value::Alerts(Some(self.leading_alerts(data).into()), true)
+    }
+
+    /// Returns the alerts that are the reason for the message.
+    pub(super) fn leading_alerts(&self, data: &Data) -> Vec<Arc<Alert>> {
         let status = if self.is_recovery { "resolved" } else { &*data.status };
         let all = data.alerts.as_deref().unwrap_or_default();
         let has_new = all.iter().any(|it| &*it.status == status && self.is_new(it));
-        self.alerts(data, |it| &*it.status == status && self.is_new(it) == has_new)
+        self.ranked(data, |it| &*it.status == status && self.is_new(it) == has_new)
     }
 
     fn author(&self, alert: &Alert) -> Option<&Text> {
@@ -128,13 +145,17 @@ impl Changes {
     }
 
     fn alerts(&self, data: &Data, is_wanted: impl Fn(&Alert) -> bool) -> Value {
+        Value::Alerts(Some(self.ranked(data, is_wanted).into()), true)
+    }
+
+    fn ranked(&self, data: &Data, is_wanted: impl Fn(&Alert) -> bool) -> Vec<Arc<Alert>> {
         let all = data.alerts.as_deref().unwrap_or_default().iter();
         let mut alerts: Vec<Arc<Alert>> = all.filter(|it| is_wanted(it)).cloned().collect();
         alerts.sort_by_cached_key(|it| {
             let severity = Severity::parse(it.labels.value_of("severity").map_or("", |it| it));
             (&*it.status != "firing", self.author(it).is_some(), severity)
         });
-        Value::Alerts(Some(alerts.into()), true)
+        alerts
     }
 
     fn waited(&self) -> String {

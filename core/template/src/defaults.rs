@@ -1,5 +1,6 @@
 //! The default templates, which integrations use unless the receiver sets its own. Users override
-//! them by name, so their names and output equal Alertmanager's, except in a step or a summary.
+//! them by name, so their names and output equal Alertmanager's, except in a step, a summary
+//! or a page by hand.
 
 use alloc::{
     format,
@@ -36,26 +37,26 @@ const EMAIL_PARTS: [(&str, &str); 6] = [
 ];
 
 /// Templates that are aliases of others.
-const ALIASES: [(&str, &str); 39] = [
+const ALIASES: [(&str, &str); 38] = [
     ("slack.default.title", "__subject"),
     ("slack.default.username", "__alertmanager"),
     ("slack.default.titlelink", "__alertmanagerURL"),
-    ("pagerduty.default.description", "__subject"),
+    ("pagerduty.default.description", "__campana_subject_with_note"),
     ("pagerduty.default.client", "__alertmanager"),
     ("pagerduty.default.clientURL", "__alertmanagerURL"),
     ("pagerduty.default.instances", "__text_alert_list"),
-    ("opsgenie.default.message", "__subject"),
+    ("opsgenie.default.message", "__campana_subject_with_note"),
     ("opsgenie.default.source", "__alertmanagerURL"),
-    ("victorops.default.entity_display_name", "__subject"),
+    ("victorops.default.entity_display_name", "__campana_subject_with_note"),
     ("victorops.default.monitoring_tool", "__alertmanager"),
     ("pushover.default.title", "__subject"),
     ("pushover.default.url", "__alertmanagerURL"),
-    ("sns.default.subject", "__subject"),
+    ("sns.default.subject", "__campana_subject_with_note"),
     ("discord.default.title", "__subject"),
-    ("msteams.default.summary", "__subject"),
+    ("msteams.default.summary", "__campana_subject_with_note"),
     ("msteams.default.title", "__subject"),
     ("msteamsv2.default.title", "__subject"),
-    ("jira.default.summary", "__subject"),
+    ("jira.default.summary", "__campana_subject_with_note"),
     ("rocketchat.default.title", "__subject"),
     ("rocketchat.default.alias", "__alertmanager"),
     ("rocketchat.default.titlelink", "__alertmanagerURL"),
@@ -75,7 +76,6 @@ const ALIASES: [(&str, &str); 39] = [
     ("rocketchat.default.emoji", ""),
     ("rocketchat.default.iconurl", ""),
     ("rocketchat.default.text", "__campana_step_markdown"),
-    ("mattermost.default.fallback", "mattermost.default.title|mattermost.default.titlelink"),
 ];
 
 const VALUES: &str = r#"{{ join " " .CommonAnnotations.SortedPairs.Values }}"#;
@@ -90,19 +90,11 @@ pub(super) fn sources() -> Vec<String> {
 }
 
 fn aliases() -> String {
-    let mut out = String::new();
-    let mut define = |name: &str, of: &str| {
-        let calls: Vec<String> = of
-            .split('|')
-            .filter(|of| !of.is_empty())
-            .map(|of| format!("{{{{ template \"{of}\" . }}}}"))
-            .collect();
-        out.push_str(&define(name, &calls.join(" | ")));
+    let alias = |(name, of): &(&str, &str)| match *of {
+        "" => define(name, ""),
+        of => define(name, &format!("{{{{ template \"{of}\" . }}}}")),
     };
-    for (name, of) in ALIASES {
-        define(name, of);
-    }
-    out
+    ALIASES.iter().map(alias).collect()
 }
 
 fn define(name: &str, body: &str) -> String {
@@ -133,7 +125,10 @@ fn bodies() -> String {
     let body = format!("\n{}\n", both("\n", "\n", plain, "\n"));
     let markdown = format!("\n{}\n", both("\n", "\n# ", "__text_alert_list_markdown", "\n"));
     let step = |format: &str, body: &str| {
-        format!("{{{{ template \"__campana_step_{format}\" . }}}}{body}")
+        format!(
+            "{{{{ template \"__campana_step_{format}\" . }}}}\
+             {{{{ with or .WithoutPageNote . }}}}{body}{{{{ end }}}}"
+        )
     };
     let mut out = String::new();
     for (names, body) in [
@@ -149,7 +144,7 @@ fn bodies() -> String {
             &step("by_hand", &format!("{VALUES}{body}")),
         ),
         (&["webex.default.message"], &step("markdown", &format!("{VALUES}{body}"))),
-        (&["jira.default.description"], &markdown),
+        (&["jira.default.description"], &step("of_page", &markdown)),
         (
             &["msteams.default.text", "msteamsv2.default.text", "mattermost.default.text"],
             &step("markdown", &markdown),

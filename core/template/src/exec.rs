@@ -10,7 +10,7 @@ use crate::{
     call_error::CallError,
     env::Env,
     error::{ExecError, ExecErrorKind},
-    links, print,
+    links, page_note, print,
     quote::quote,
     subject,
     value::{Kv, Val, Value, entries},
@@ -98,8 +98,10 @@ pub(super) fn computed_field(
     root: &Value,
     changes: Option<&Changes>,
 ) -> Option<Value> {
-    let found = changes.unwrap_or(&Changes::default()).field(value, name);
-    let link = || links::field(value, name, root, changes.and_then(|it| it.tick));
+    let none = Changes::default();
+    let changes = changes.unwrap_or(&none);
+    let found = changes.field(value, name).or_else(|| page_note::field(value, name, changes));
+    let link = || links::field(value, name, root, changes.tick);
     found.or_else(link).or_else(|| subject::field(value, name, root))
 }
 

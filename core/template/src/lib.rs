@@ -39,6 +39,7 @@ mod markdown;
 mod memo;
 mod method;
 mod number;
+mod page_note;
 pub(crate) mod parse;
 mod print;
 mod quote;
@@ -60,7 +61,7 @@ pub use self::alert_use::AlertUse;
 pub use self::symbols::{Symbol, symbols};
 #[doc(hidden)]
 pub use self::{
-    changes::{Changes, Duty},
+    changes::{Changes, Duty, PageRequest},
     links::unquote_meta,
     markdown::escape_markdown,
     short_link::{LinkStamp, ShortLink},

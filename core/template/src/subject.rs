@@ -9,6 +9,9 @@ use crate::value::{Alert, Data, Kv, Value};
 /// The label that a fallback notification adds to its alerts. The stored alerts do not have it.
 pub(super) const FALLBACK_LABEL: &str = "undelivered";
 
+/// The label with the ID of a page by hand, which says nothing to a reader.
+pub(super) const PAGE_LABEL: &str = "campana_page";
+
 /// The labels that name the affected object, the most specific first.
 const OBJECTS: [&str; 14] = [
     "persistentvolumeclaim",
@@ -185,7 +188,7 @@ fn words(labels: &Kv, data: Option<&Data>, omitted: &dyn Fn(&str) -> bool) -> Ve
     // The name of a receiver test already says what its label `test=true` does.
     let is_test = || present(labels, "alertname") == Some("CampanaTest");
     details.retain(|it| {
-        !["alertname", "severity", FALLBACK_LABEL].contains(it)
+        !["alertname", "severity", FALLBACK_LABEL, PAGE_LABEL].contains(it)
             && (*it != "test" || !is_test())
             && !PLACES.contains(it)
             && (is_grouped(it) || !OBJECTS.contains(it) && !IGNORED.contains(it))

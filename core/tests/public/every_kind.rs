@@ -19,7 +19,7 @@ use campana_model::{alert::Alert, nflog::Reason};
 
 /// For each kind: its list, the minimal settings with `s3cret` in every secret, and one more
 /// templated field to break, typically one whose default is not a template.
-const KINDS: &[(&str, &str, &str)] = &[
+pub(crate) const KINDS: &[(&str, &str, &str)] = &[
     ("discord_configs", "webhook_url: 'http://h.example/s3cret'", "content"),
     (
         "email_configs",
@@ -90,17 +90,17 @@ const REQUIRED: &[(&str, &[&str])] = &[
     ("matrix_configs", &["room_id"]),
 ];
 
-fn read(text: &str) -> Config {
+pub(crate) fn read(text: &str) -> Config {
     let origin = Origin { file: "f.yml", directory: "" };
     let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
     load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
 
-fn config(list: &str, settings: &str) -> String {
+pub(crate) fn config(list: &str, settings: &str) -> String {
     format!("route: {{receiver: x}}\nreceivers:\n- name: x\n  {list}: [{{{settings}}}]\n")
 }
 
-fn job(config: &Config, integration: &Arc<Integration>) -> Job {
+pub(crate) fn job(config: &Config, integration: &Arc<Integration>) -> Job {
     let labels = Labels::from_pairs([("alertname", "Down"), ("severity", "critical")]);
     let now = Timestamp::from_parts(1_709_251_200, 0);
     let entry = NotificationAlert {

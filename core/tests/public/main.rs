@@ -4,4 +4,5 @@ mod api_golden;
 mod config_golden;
 mod every_kind;
 mod notify_golden;
+mod page_texts;
 mod webhook_doc;

@@ -82,7 +82,7 @@ impl Service for WebhookConfig {
             url.into()
         };
         let body = match &self.payload {
-            None => body::write(&render.data, "4"),
+            None => body::write(&render.data, context.news, "4"),
             Some(payload) => {
                 let mut out = String::new();
                 json::write_value(&mut out, &render.structure(payload));

@@ -7,7 +7,7 @@ use campana_model::{
     nflog::{Notified, hashes::sorted},
     on_call::escalation::Schedule,
 };
-use campana_template::Duty;
+use campana_template::{Duty, PageRequest};
 
 use super::draft::Draft;
 use crate::{
@@ -59,11 +59,23 @@ fn add_on_call(cx: &Context<'_>, open: &Open, plan: &Plan, may_be_step: bool, ne
     let group = group.and_then(|id| cx.state.groups.get(id));
     let source = group.map(|group| &config.tree.route(group.route).receiver);
     let steps = cx.schedule();
+    add_pages(cx, plan, news);
     add_escalation(cx, steps, plan, if may_be_step { source } else { None }, news);
     if !schedules.is_empty() {
         news.duty = duty(steps, plan, source).map(Arc::new);
         news.is_for_person = schedules.owners.contains_key(&plan.log_key.receiver);
     }
+}
+
+/// Adds the pages by hand that the alerts belong to, whether they fire or not.
+fn add_pages(cx: &Context<'_>, plan: &Plan, news: &mut News) {
+    let pages = cx.records.hand_pages();
+    for copy in plan.notification.alerts.iter() {
+        let Some(page) = pages.of_alert(copy.hash) else { continue };
+        let (author, text) = (page.created_by.clone(), page.text.clone());
+        news.pages.push((copy.hash, PageRequest { author, text, has_copies: page.has_copies() }));
+    }
+    news.pages.sort_unstable();
 }
 
 /// Adds the acknowledgements, and the latest due step of the escalations of the receiver `source`.

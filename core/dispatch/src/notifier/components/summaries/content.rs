@@ -53,6 +53,7 @@ pub(super) fn merge<'a>(parts: impl Iterator<Item = Part<'a>>) -> Option<Merged>
         news.step = news.step.max(member_news.step);
         news.unacknowledged_for = news.unacknowledged_for.max(member_news.unacknowledged_for);
         news.request = news.request.take().max(member_news.request.clone());
+        news.pages.extend_from_slice(&member_news.pages);
         news.acknowledged.extend_from_slice(&member_news.acknowledged);
     }
     let resolved = alerts.values().filter(|copy| copy.resolved).count();
@@ -68,6 +69,7 @@ pub(super) fn merge<'a>(parts: impl Iterator<Item = Part<'a>>) -> Option<Merged>
     news.kind = NewsKind::StormSummary;
     news.new = Some(sorted(new).into());
     news.resolved_earlier = Some(sorted(resolved_earlier).into());
+    news.pages.sort_unstable();
     news.acknowledged.sort_unstable();
     news.acknowledged.dedup();
     Some(Merged { notification: summary, news, reason })
