@@ -26,6 +26,7 @@ pub mod coverage;
 mod expect;
 mod idle;
 pub mod notation;
+mod page_names;
 pub mod play;
 pub mod simulated;
 mod step;

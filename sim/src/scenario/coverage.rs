@@ -130,8 +130,11 @@ fn is_due(view: &View, (index, step): (usize, usize), now: Timestamp) -> bool {
         view.config.tree.matches(&entry.alert.labels, &mut routes);
         routes.retain(|it| view.config.tree.route(*it).receiver == escalation.receiver);
         let steps = view.escalation_steps(AlertId(id), entry, now).into_iter();
+        // A page by hand that matches no escalation follows the first one.
+        let table = &view.config.extensions().steps;
+        let mut applying = table.matching(&escalation.receiver, &entry.alert.labels);
         !routes.is_empty()
-            && escalation.matchers.matches(&entry.alert.labels)
+            && applying.any(|own| own.matchers == escalation.matchers)
             && steps.filter(|it| it.receiver == *receiver && it.due_at <= now).count() >= needed
     })
 }

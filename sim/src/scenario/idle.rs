@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use campana_config::Config;
 use campana_core::{simulation::pending, time::Timestamp};
 use campana_labels::Labels;
-use campana_model::{alert::Alert, route::Route};
+use campana_model::{alert::Alert, page_label::is_page, route::Route};
 use campana_snapshot::View;
 
 /// How far a test looks ahead.
@@ -36,8 +36,10 @@ pub(super) fn next_wait<'a>(
     let now = view.at.wall;
     let alerts = view.alerts.iter().map(|(_, entry)| &entry.alert);
     let firing: Vec<_> = alerts.filter(|alert| !alert.is_resolved(now)).collect();
-    // The server renews the alerts of missing heartbeats.
-    let is_posted = |it: &&&Alert| view.heartbeats().iter().all(|own| !own.raises(&it.labels));
+    // The server renews the alerts of missing heartbeats and of pages by hand.
+    let is_posted = |alert: &&&Alert| {
+        !is_page(&alert.labels) && view.heartbeats().iter().all(|own| !own.raises(&alert.labels))
+    };
     let alert_ends =
         firing.iter().filter(is_posted).map(|it| it.ends_at.at).filter(|end| *end < now + ENDLESS);
     let silences = view.silences.iter().filter(|silence| silence.ends_at > now);
@@ -54,7 +56,10 @@ pub(super) fn next_wait<'a>(
         let duration = last.since(now) + Duration::from_secs(1);
         return Ok(Some(Wait { duration, is_unmuted: false }));
     }
-    let mut is_unmuted = true;
+    // A copy resolves at the flush of its original, and is then pending itself.
+    let mut is_unmuted = view.alerts.iter().all(|(_, entry)| {
+        !entry.alert.is_resolved(now) || view.hand_pages().with_copy_of(entry.nflog_hash).is_empty()
+    });
     let mut unmuted_from = |route: &Route, from: Timestamp| {
         let unmuted = first_unmuted(&view.config, route, from)?;
         is_unmuted &=

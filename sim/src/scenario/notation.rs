@@ -4,6 +4,7 @@
 mod files;
 mod inline;
 mod on_call;
+mod pages;
 
 use std::{
     cell::RefCell,
@@ -502,6 +503,7 @@ impl Reader<'_, '_> {
         if let Some(value) = fields.get("expect") {
             scenario.runs_until_idle = scenario.until.is_none();
             let posted = [posted(&scenario), on_call::missing_alerts(&scenario, &setups)].concat();
+            let posted = [pages::alerts(&scenario, &posted), posted].concat();
             for value in elements(value) {
                 let expected = expectation(&value, begins, &setups, &posted);
                 scenario.expected.extend(expected);
@@ -543,7 +545,7 @@ impl Reader<'_, '_> {
     ) {
         let actions = [
             "post", "resolve", "silence", "expire", "fails", "works", "reload", "restart", "lose",
-            "return", "ack", "escalate", "beat", "override",
+            "return", "ack", "escalate", "page", "beat", "override",
         ];
         let keys: Vec<&str> = ["at"].into_iter().chain(actions).collect();
         let complaints = value.complaints();
@@ -565,9 +567,16 @@ impl Reader<'_, '_> {
             }
             return;
         };
-        if let Some(step) = self.action(&action, &value, scenario, (time, begins), setups) {
-            scenario.steps.push(Timed { at: time, step, audience: Audience::All });
-        }
+        let steps = match &*action {
+            "post" | "resolve" if elements(&value).is_empty() => {
+                value.note("the list of alerts is empty");
+                return;
+            }
+            "resolve" => resolutions(&value, scenario),
+            _ => Vec::from_iter(self.action(&action, &value, scenario, (time, begins), setups)),
+        };
+        let timed = |step| Timed { at: time, step, audience: Audience::All };
+        scenario.steps.extend(steps.into_iter().map(timed));
     }
 
     fn action(
@@ -595,24 +604,7 @@ impl Reader<'_, '_> {
             Some(Step::SetBehaviour(name, behaviour))
         };
         Some(match action {
-            "post" | "resolve" if elements(value).is_empty() => {
-                value.note("the list of alerts is empty");
-                return None;
-            }
             "post" => Step::Post(items(value).iter().map(Item::spec).collect()),
-            "resolve" => {
-                let posted = posted(scenario);
-                let mut ended = Vec::new();
-                for labels in references(value) {
-                    let meant: Vec<&AlertSpec> =
-                        posted.iter().filter(|alert| has(alert, &labels)).collect();
-                    if meant.is_empty() {
-                        value.note(format!("no alert posted earlier matches {}", named(&labels)));
-                    }
-                    ended.extend(meant.into_iter().map(|alert| alert.clone().ends(0.0)));
-                }
-                Step::Post(ended)
-            }
             "silence" => Step::Silence(silence(value, time, begins)?),
             "expire" => {
                 let name = value.text()?;
@@ -637,6 +629,7 @@ impl Reader<'_, '_> {
             }
             "ack" => on_call::acknowledgement(value)?,
             "escalate" => on_call::escalation(value, setups)?,
+            "page" => pages::page(value, setups)?,
             "override" => on_call::schedule_override(value, begins, setups)?,
             "beat" => on_call::beat(value, setups)?,
             "fails" => receiver(value, Behaviour::Responds(503))?,
@@ -663,10 +656,29 @@ impl Reader<'_, '_> {
     }
 }
 
+/// Reads a `resolve`: a post of the alerts that it names, and a request for each name of pages.
+fn resolutions(value: &Cursor<'_>, scenario: &Scenario) -> Vec<Step> {
+    let posted = posted(scenario);
+    let paged = pages::alerts(scenario, &posted);
+    let (mut ended, mut steps) = (Vec::new(), Vec::new());
+    for labels in references(value) {
+        let meant = Vec::from_iter(posted.iter().filter(|alert| has(alert, &labels)));
+        if pages::are_named_by(&labels) && paged.iter().any(|alert| has(alert, &labels)) {
+            steps.push(Step::ResolvePages(labels));
+        } else if meant.is_empty() {
+            value.note(format!("no alert posted earlier matches {}", named(&labels)));
+        }
+        ended.extend(meant.into_iter().map(|alert| alert.clone().ends(0.0)));
+    }
+    steps.extend((!ended.is_empty()).then_some(Step::Post(ended)));
+    steps
+}
+
 /// Rejects a test that would pass with every configuration.
 fn check_substance(value: &Cursor<'_>, scenario: &Scenario) {
     let checks_routes = scenario.steps.iter().any(|it| matches!(it.step, Step::Routed { .. }));
-    if posted(scenario).is_empty() && scenario.heartbeats.iter().all(Vec::is_empty) {
+    let has_page = scenario.steps.iter().any(|timed| matches!(timed.step, Step::Page { .. }));
+    if posted(scenario).is_empty() && !has_page && scenario.heartbeats.iter().all(Vec::is_empty) {
         value.note("this test checks nothing: it posts no alert");
     } else if scenario.allows_unexpected && scenario.expected.is_empty() && !checks_routes {
         value.note("this test checks nothing: it expects nothing and allows everything");

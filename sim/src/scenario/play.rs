@@ -1,14 +1,15 @@
 //! Runs a scenario on a target and checks the outcome.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{label::Labels, time::Timestamp};
-use campana_model::nflog::Reason;
+use campana_model::{nflog::Reason, page_label::PAGE_LABEL};
 use serde_json::{Value, json};
 
 use super::{
-    Behaviour, Matcher, Scenario, SilenceSpec, Step,
+    AlertSelector, Behaviour, Scenario, SilenceSpec, Step,
     check::{ExecutedStep, Line, Notification, Tolerance, check},
+    page_names::PageNames,
     subset,
 };
 
@@ -80,11 +81,12 @@ pub fn play(
     tolerance: Tolerance,
 ) -> Result<(), Vec<Line>> {
     let mut silences = BTreeMap::new();
+    let mut pages = PageNames::default();
     let mut done = Vec::new();
     for timed in scenario.steps.iter().filter(|timed| timed.audience.includes(oracle)) {
         target.advance(timed.at);
         let at = target.now();
-        let result = perform(&timed.step, target, &mut silences);
+        let result = perform(&timed.step, target, &mut silences, &mut pages);
         done.push(ExecutedStep { at, text: describe(&timed.step), failure: result.err() });
     }
     let end = scenario.end(oracle);
@@ -96,6 +98,10 @@ pub fn play(
         done.push(ExecutedStep { at: end, text, failure: Some(why) });
     }
     let mut outcome = target.outcome();
+    for notification in &mut outcome.notifications {
+        let bodies = notification.integrations.iter_mut().map(|(_, body)| body);
+        bodies.chain([&mut notification.body]).for_each(|body| pages.replace_ids(body));
+    }
     if scenario.runs_until_idle {
         let repeat = Reason::RepeatIntervalElapsed.as_str();
         outcome.notifications.retain(|it| it.at <= end || it.body["notification_reason"] != repeat);
@@ -120,27 +126,35 @@ pub fn play(
 
 type Ids = BTreeMap<String, String>;
 
-fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<(), String> {
+fn perform(
+    step: &Step,
+    target: &mut impl Target,
+    silences: &mut Ids,
+    pages: &mut PageNames,
+) -> Result<(), String> {
     match step {
         Step::Acknowledge { name, matchers, seconds } => {
-            let id = acknowledge(target, name, matchers, *seconds)?;
+            let id = acknowledge(target, name, &pages.matchers_json(matchers), *seconds)?;
             silences.insert(format!("ack {name}"), id);
         }
         Step::Escalate { matchers, receiver, author } => {
-            let matchers: Vec<Value> = matchers.iter().map(Matcher::json).collect();
+            let matchers = pages.matchers_json(matchers);
             let author = author.as_deref().unwrap_or("scenario");
-            let body = json!({"matchers": matchers, "createdBy": author, "receiver": receiver})
-                .to_string();
-            request_text(target, "POST", "/api/v2/escalations", &body, 200)?;
+            let body = json!({"matchers": matchers, "createdBy": author, "receiver": receiver});
+            let id = create(target, "/api/v2/escalations", &body, "escalationID")?;
+            receiver.iter().for_each(|receiver| pages.add(&id, receiver));
+        }
+        Step::Page { receiver, summary, author } => {
+            let author = author.as_deref().unwrap_or("scenario");
+            let body = json!({"receiver": receiver, "summary": summary, "createdBy": author});
+            pages.add(&create(target, "/api/v2/pages", &body, "pageID")?, receiver);
+        }
+        Step::ResolvePages(labels) => {
+            resolve_pages(target, &AlertSelector::Labels(labels.clone()), pages)?;
         }
         Step::Override { name, body } => {
-            let text = request_text(target, "POST", "/api/v2/overrides", &body.to_string(), 200)?;
-            let response: Value =
-                serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
-            silences.insert(
-                format!("override {name}"),
-                response["overrideID"].as_str().ok_or(text)?.into(),
-            );
+            let id = create(target, "/api/v2/overrides", body, "overrideID")?;
+            silences.insert(format!("override {name}"), id);
         }
         Step::EndOverride(name) => {
             let id = silences.get(&format!("override {name}")).ok_or("it was not created")?;
@@ -212,17 +226,41 @@ fn encoded(text: &str) -> String {
 fn acknowledge(
     target: &mut impl Target,
     name: &str,
-    matchers: &[Matcher],
+    matchers: &[Value],
     seconds: Option<f64>,
 ) -> Result<String, String> {
-    let matchers: Vec<Value> = matchers.iter().map(Matcher::json).collect();
     let mut body = json!({"matchers": matchers, "createdBy": "scenario", "comment": name});
     if let Some(seconds) = seconds {
         body["duration"] = format!("{:.0}ms", seconds * 1e3).into();
     }
-    let text = request_text(target, "POST", "/api/v2/acknowledgements", &body.to_string(), 200)?;
+    create(target, "/api/v2/acknowledgements", &body, "acknowledgementID")
+}
+
+/// Posts a body, and returns the ID that the response has under `key`.
+fn create(target: &mut impl Target, path: &str, body: &Value, key: &str) -> Result<String, String> {
+    let text = request_text(target, "POST", path, &body.to_string(), 200)?;
     let response: Value = serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
-    response["acknowledgementID"].as_str().map(str::to_owned).ok_or(text)
+    response[key].as_str().map(str::to_owned).ok_or(text)
+}
+
+/// Resolves the open pages with a selected alert.
+fn resolve_pages(
+    target: &mut impl Target,
+    selector: &AlertSelector,
+    pages: &PageNames,
+) -> Result<(), String> {
+    let text = request_text(target, "GET", "/api/v2/alerts", "", 200)?;
+    let alerts: Vec<Value> = serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
+    let selected = alerts.iter().filter(|alert| selector.is(&pages.named(alert)));
+    let ids =
+        BTreeSet::from_iter(selected.filter_map(|alert| alert["labels"][PAGE_LABEL].as_str()));
+    if ids.is_empty() {
+        return Err("no such page is open".to_owned());
+    }
+    for id in ids {
+        request_text(target, "DELETE", &format!("/api/v2/pages/{id}"), "", 200)?;
+    }
+    Ok(())
 }
 
 fn put_silence(
@@ -307,6 +345,10 @@ fn describe(step: &Step) -> String {
         Step::Acknowledge { name, .. } => format!("acknowledge {name}"),
         Step::Escalate { receiver: Some(receiver), .. } => format!("escalate to {receiver}"),
         Step::Escalate { receiver: None, .. } => "escalate".to_owned(),
+        Step::Page { receiver, .. } => format!("page {receiver}"),
+        Step::ResolvePages(labels) => {
+            format!("resolve the page {}", AlertSelector::Labels(labels.clone()))
+        }
         Step::Override { name, .. } => format!("override {name}"),
         Step::EndOverride(name) => format!("end override {name}"),
         Step::Beat(name, labels) => {

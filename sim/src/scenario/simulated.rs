@@ -9,13 +9,16 @@ use campana_core::{
     engine::Request, id::AlertId, label::Labels, simulation::replace_integrations, time::Timestamp,
 };
 use campana_integrations::{Kind, WebhookConfig};
+use campana_model::page_label::PAGE_LABEL;
+use campana_snapshot::View;
 use serde_json::Value;
 
 use super::{
-    Behaviour, Expected, Scenario,
+    AlertSelector, Behaviour, Expected, Scenario,
     check::{Line, Notification, Tolerance, show},
     coverage::Coverage,
     idle,
+    page_names::PageNames,
     play::{Outcome, Target, play},
     time::{duration_text, rfc3339_text},
 };
@@ -134,7 +137,8 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     drop(play(&before, &mut target, false, Tolerance::NONE));
     let alerts = target.json("/api/v2/alerts")?;
     let alerts = alerts.as_array()?;
-    let Some(alert) = alerts.iter().find(|alert| named.is(alert)) else {
+    let view = target.world.node(target.host())?.snapshot().view();
+    let Some(alert) = meant(&view, alerts, named, &expected.sink) else {
         return Some(format!("{named} is not firing at that time"));
     };
     let names = |list: &Value| -> Vec<String> {
@@ -142,7 +146,6 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
         texts.filter_map(|it| it["name"].as_str().or(it.as_str())).map(str::to_owned).collect()
     };
     let receivers = names(&alert["receivers"]);
-    let view = target.world.node(target.host())?.snapshot().view();
     let (labels, now) = (labels_of(alert), target.wall());
     let (id, entry) = view.alerts.iter().find(|(_, it)| it.alert.labels == labels)?;
     if let Some(window) = view.config.muting_windows(&labels, now).next() {
@@ -206,6 +209,24 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
         }
         None => "its group has not been flushed yet".to_owned(),
     })
+}
+
+/// Returns the alert that an expectation for a `sink` means. A name fits both an original and its
+/// copies in pages by hand.
+fn meant<'a>(
+    view: &View,
+    alerts: &'a [Value],
+    selector: &AlertSelector,
+    sink: &str,
+) -> Option<&'a Value> {
+    let mut pages = PageNames::default();
+    view.hand_pages().iter().for_each(|page| pages.add(&page.id, &page.receiver));
+    let rank = |alert: &&Value| {
+        let page_id = alert["labels"][PAGE_LABEL].as_str();
+        let route = page_id.map(|id| view.config.tree.page_route(id));
+        (!view.config.recipients(route).can_notify(sink), page_id.is_some())
+    };
+    alerts.iter().filter(|alert| selector.is(&pages.named(alert))).min_by_key(rank)
 }
 
 /// Replaces every integration with a webhook, using one simulated server per receiver.

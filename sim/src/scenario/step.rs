@@ -1,6 +1,6 @@
 //! The steps of a scenario.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::{label::Op, time::Timestamp};
 use serde_json::{Value, json};
@@ -38,11 +38,22 @@ pub enum Step {
     Escalate {
         /// They select the alerts.
         matchers: Vec<Matcher>,
-        /// The receiver to page instead of the next step.
+        /// The receiver to page with copies of the alerts, instead of the next step.
         receiver: Option<String>,
         /// The person who escalates, if that matters.
         author: Option<String>,
     },
+    /// Somebody pages a receiver with a text.
+    Page {
+        /// The receiver.
+        receiver: String,
+        /// The text.
+        summary: String,
+        /// The person who pages, if that matters.
+        author: Option<String>,
+    },
+    /// The open pages by hand that have an alert with these labels are resolved.
+    ResolvePages(BTreeMap<String, String>),
     /// A person takes over a schedule.
     Override {
         /// The override's name in the scenario; the server assigns its id.
@@ -161,6 +172,11 @@ impl Matcher {
     pub(super) fn json(&self) -> Value {
         let Self { name, value, is_regex, is_equal } = self;
         json!({"name": name, "value": value, "isRegex": is_regex, "isEqual": is_equal})
+    }
+
+    /// Returns the value, if this is an `=` matcher of the label `name`.
+    pub(super) fn required_value(&self, name: &str) -> Option<&str> {
+        (self.name == name && self.is_equal && !self.is_regex).then_some(&*self.value)
     }
 
     /// Negates the matcher.

@@ -2,6 +2,7 @@
 
 mod coverage;
 mod files;
+mod hand_pages;
 mod on_call;
 mod paging;
 mod reports;

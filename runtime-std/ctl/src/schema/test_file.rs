@@ -36,10 +36,11 @@ pub(super) fn sections() -> Vec<Section> {
         Section::new("test_event", "One action, and optionally its time.", vec![
             typed("at", "time", "Time of the event: a duration after the start, or an RFC 3339 timestamp.").or_derived("the time of the previous event"),
             typed("post", "alerts", "Fires alerts: each is an alert name, a map of labels, or a map with `labels`, `annotations` and `for`."),
-            typed("resolve", "alerts", "Resolves all posted alerts that have this name or these labels."),
+            typed("resolve", "alerts", "Resolves all posted alerts that have this name or these labels. `Page` and the label `campana_page` select pages by hand."),
             typed("silence", "silence", "Creates a silence."),
             typed("ack", "ack", "Acknowledges the matching alerts that fire."),
-            typed("escalate", "escalate", "Makes the next escalation step of the matching alerts due, or pages a receiver for them."),
+            typed("escalate", "escalate", "Makes the next escalation step of the matching alerts due, or pages a receiver with copies of them."),
+            typed("page", "test_page", "Pages a receiver with a text. The alert is named `Page`, and in a test its label `campana_page` is the receiver's name."),
             typed("beat", "beat", "Sends a beat. The heartbeat can go missing in this test."),
             typed("override", "test_override", "Puts a person on call."),
             typed("expire", "string", "Ends the silence, acknowledgement or override with this name."),
@@ -70,8 +71,13 @@ pub(super) fn sections() -> Vec<Section> {
         ]),
         Section::new("test_escalation", "An escalation by hand.", vec![
             typed("matchers", "strings", "Matchers that select the firing alerts, such as `team=\"db\"`.").required(),
-            typed("receiver", "string", "The receiver to page.").or_derived("the next step"),
+            typed("receiver", "string", "The receiver to page with copies of the alerts.").or_derived("the next step"),
             typed("author", "string", "The person who escalates. Steps that would page only them are skipped."),
+        ]),
+        Section::new("test_page", "A page by hand.", vec![
+            typed("receiver", "string", "The receiver to page.").required(),
+            typed("summary", "string", "The text of the page.").required(),
+            typed("author", "string", "The person who pages."),
         ]),
         Section::new("test_override", "An override to create. It needs `for` or `until`.", vec![
             typed("name", "string", "Name that `expire` refers to.").or_derived("the person"),
