@@ -8,6 +8,7 @@ use crate::{
     client::{Query, Response},
     filters, format,
     model::{Acknowledgement, SilenceMatcher, to_json},
+    page,
     server::connect,
     session::{Failure, Session, print},
     silence,
@@ -32,6 +33,8 @@ pub(crate) struct NewAcknowledgement<'a> {
 struct Posted {
     #[serde(rename = "acknowledgementID")]
     id: String,
+    #[serde(default, rename = "openPages")]
+    open_pages: Vec<String>,
 }
 
 /// Shows acknowledgements.
@@ -64,6 +67,7 @@ pub(crate) fn add(session: &Session) -> Result<(), Failure> {
     };
     let response = connect(session)?.post(PATH, &to_json(&new))?;
     let posted: Posted = supported(response)?.json("POST /acknowledgements")?;
+    page::warn_still_open(session, &posted.open_pages, "acknowledge");
     print(&format!("{}\n", posted.id))
 }
 

@@ -1,10 +1,10 @@
 //! Parses the arguments of commands: matchers, labels, annotations and times.
 
 use campana_core::{
-    label::{Matcher, Op, parse, quote::quote, split_labels},
+    label::{Labels, Matcher, Op, parse, quote::quote, split_labels},
     time::{Stamp, Timestamp, duration, rfc3339::parse_rfc3339},
 };
-use campana_model::on_call::parse_printed_time;
+use campana_model::{on_call::parse_printed_time, page_label};
 
 use crate::{
     model::{ApiTime, Pairs},
@@ -101,8 +101,8 @@ pub(crate) fn labels(session: &Session) -> Result<Pairs, Failure> {
     Ok(labels)
 }
 
-/// Reads the labels of a sample alert, all as pairs.
-pub(crate) fn sample(session: &Session) -> Result<Pairs, Failure> {
+/// Reads the labels of a sample alert, all as pairs. Returns them as a server would store them.
+pub(crate) fn sample(session: &Session) -> Result<Labels, Failure> {
     let mut labels = Pairs::new();
     let values = session.values().iter();
     // amtool treats each argument as one label.
@@ -117,7 +117,7 @@ pub(crate) fn sample(session: &Session) -> Result<Pairs, Failure> {
         }
         labels.insert(matcher.name().to_owned(), matcher.value().to_owned());
     }
-    Ok(labels)
+    Ok(page_label::exported(&Labels::from_pairs(labels)))
 }
 
 /// Reads `--annotation`.

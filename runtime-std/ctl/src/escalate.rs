@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use campana_base::text::export::for_terminal;
 use serde::{Deserialize, Serialize};
 
 use crate::{
     ack::NewAcknowledgement,
     model::to_json,
+    page,
     server::connect,
-    session::{Failure, OutputFormat, Session, print},
+    session::{Failure, OutputFormat, Session, print, report},
     silence,
 };
 
@@ -26,7 +26,12 @@ struct NewEscalation<'a> {
 
 #[derive(Deserialize)]
 struct Escalated {
+    /// With a receiver, the ID of the page.
+    #[serde(rename = "escalationID")]
+    id: String,
     steps: Vec<Step>,
+    #[serde(default, rename = "openPages")]
+    open_pages: Vec<String>,
 }
 
 #[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,8 +40,8 @@ struct Step {
     person: Option<String>,
 }
 
-/// Pages a receiver for the matching alerts, or makes their next step due, and prints who is
-/// notified.
+/// Pages a receiver with copies of the matching alerts, or makes their next step due, and prints
+/// who is notified.
 pub(crate) fn escalate(session: &Session) -> Result<(), Failure> {
     let selection = NewAcknowledgement {
         matchers: silence::matchers(session)?,
@@ -54,15 +59,22 @@ pub(crate) fn escalate(session: &Session) -> Result<(), Failure> {
         );
     }
     let escalated: Escalated = response.json("POST /escalations")?;
+    page::warn_still_open(session, &escalated.open_pages, "escalate");
     if session.output_format() == OutputFormat::Json {
         return print(&format!("{}\n", response.body.trim_end()));
     }
     let mut counts = BTreeMap::<Step, usize>::new();
     escalated.steps.into_iter().for_each(|it| *counts.entry(it).or_default() += 1);
     let lines = counts.into_iter().map(|(Step { receiver, person }, count)| {
-        let who = person.map_or_else(|| receiver.clone(), |it| format!("{it} ({receiver})"));
         let alerts = if count == 1 { "alert" } else { "alerts" };
-        format!("Escalated {count} {alerts} to {}.\n", for_terminal(&who))
+        format!(
+            "Escalated {count} {alerts} to {}.\n",
+            page::recipient(&receiver, person.as_deref())
+        )
     });
-    print(&lines.collect::<String>())
+    print(&lines.collect::<String>())?;
+    if new.receiver.is_some() {
+        report(format_args!("The page has the ID {}.", escalated.id));
+    }
+    Ok(())
 }

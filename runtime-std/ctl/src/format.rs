@@ -8,7 +8,8 @@ use campana_template::subjects_of;
 
 use crate::{
     model::{
-        Acknowledgement, Alert, Cluster, Pairs, Peer, Silence, SilenceMatcher, Status, to_json,
+        Acknowledgement, Alert, Cluster, Page, Pairs, Peer, Silence, SilenceMatcher, Status,
+        to_json,
     },
     session::{Failure, OutputFormat, Session, print, print_raw},
     tabs::{align, row},
@@ -222,6 +223,27 @@ pub(crate) fn acknowledgements(
         // This output need not equal amtool's, so a pipe gets no control characters either.
         let cells = names.iter().zip(cells).filter(|(name, _)| is_shown(name));
         table.row(cells.map(|(_, cell)| printable(&cell)));
+    }
+    table.print()
+}
+
+/// Prints pages in the server's order, the newest first.
+pub(crate) fn pages(session: &Session, pages: Vec<Page>) -> Result<(), Failure> {
+    if session.output_format() == OutputFormat::Json {
+        return print(&to_json(&pages));
+    }
+    let is_extended = session.output_format() == OutputFormat::Extended;
+    let mut names = vec!["ID", "Receiver", "Person", "Starts At", "Created By", "State"];
+    names.extend(is_extended.then_some("Alerts"));
+    names.push("Summary");
+    let mut table = Table::new(session, &names);
+    for page in pages {
+        let starts_at = page.starts_at.format(session.text("date.format"));
+        let person = page.person.unwrap_or_default();
+        let cells = [page.id, page.receiver, person, starts_at, page.created_by, page.status.state];
+        let alerts = is_extended.then(|| page.alerts.join(" "));
+        let cells = cells.into_iter().chain(alerts).chain([page.summary]);
+        table.row(cells.map(|cell| printable(&cell)));
     }
     table.print()
 }

@@ -20,6 +20,7 @@ mod import;
 mod incident;
 mod manual;
 mod model;
+mod page;
 mod paged;
 mod ping;
 mod receiver;
@@ -117,6 +118,9 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["ack", "add"] => ack::add(session),
         ["ack", "expire"] => ack::expire(session),
         ["ack", "query"] => ack::query(session),
+        ["page", "add"] => page::add(session),
+        ["page", "query"] => page::query(session),
+        ["page", "resolve"] => page::resolve(session),
         ["schedule", "show"] => schedule::show(session),
         ["schedule", "override"] => schedule::add_override(session),
         ["schedule", "overrides"] => schedule::overrides(session),

@@ -139,6 +139,24 @@ pub(crate) struct Acknowledgement {
     pub(crate) starts_at: ApiTime,
 }
 
+/// An open page by hand.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Page {
+    pub(crate) id: String,
+    pub(crate) receiver: String,
+    /// The person whom the receiver pages now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) person: Option<String>,
+    /// Its text, or the comment on its copies.
+    pub(crate) summary: String,
+    pub(crate) created_by: String,
+    pub(crate) starts_at: ApiTime,
+    pub(crate) status: SilenceStatus,
+    /// The fingerprints of its open alerts.
+    pub(crate) alerts: Vec<String>,
+}
+
 /// The fields of a [`NewSilence`] in a file.
 pub(crate) const SILENCE_FIELDS: Lenient = Lenient::new(
     &[

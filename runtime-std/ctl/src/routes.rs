@@ -1,6 +1,6 @@
 //! The commands `config routes show` and `config routes test`.
 
-use campana_core::{label::Labels, time::duration::format_prometheus};
+use campana_core::time::duration::format_prometheus;
 use campana_model::route::{GroupBy, Route, Tree};
 
 use crate::{
@@ -26,7 +26,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     // amtool ends these messages with an extra line feed.
     let ended = |e: Failure| if session.is_amtool() { format!("{e}\n") } else { e };
     let tree = configuration::load(session).map_err(ended)?.tree;
-    let labels = Labels::from_pairs(args::sample(session).map_err(ended)?);
+    let labels = args::sample(session).map_err(ended)?;
     let mut ids = Vec::new();
     tree.matches(&labels, &mut ids);
     let mut out = String::new();

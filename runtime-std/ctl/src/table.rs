@@ -108,7 +108,10 @@ const ALERT: Command = Command {
         Command {
             more: "Each value is a matcher, as for `alert query`; all must match. It ends the \
                    acknowledgements of the matching alerts. Later steps keep their spacing. \
-                   Without --to, it is an error if none of them has a next step.",
+                   It is an error if none of them has a next step.\n\nWith --to, it instead pages \
+                   that receiver with copies of the alerts, and leaves their acknowledgements and \
+                   timers alone. The page escalates until the paged side acknowledges it.\n\nA \
+                   page is selected only by a matcher for its label campana_page.",
             examples: &[
                 ("alert escalate DiskFull -c 'I need help'", "page the next person now"),
                 ("alert escalate DiskFull --to=network-duty", "page another team"),
@@ -120,11 +123,14 @@ const ALERT: Command = Command {
                 Flag::new("comment", Text, "", "A note for the other people on call.")
                     .of("TEXT")
                     .short('c'),
-                Flag::new("to", Text, "", "The receiver to page instead of the next step.")
+                Flag::new("to", Text, "", "The receiver to page with copies of the alerts.")
                     .of("RECEIVER"),
             ],
             values: values("matchers", "Matchers that select the alerts to escalate."),
-            ..Command::new("escalate", "Send the next escalation step of firing alerts now.")
+            ..Command::new(
+                "escalate",
+                "Send the next escalation step now, or page another receiver.",
+            )
         },
     ],
     default: Some("query"),
@@ -281,7 +287,8 @@ const ACK: Command = Command {
         Command {
             more: "Each value is a matcher, as for `alert query`; all must match. It is an error if \
                    no firing alert matches. A comment is required unless the tool's configuration \
-                   file sets require-comment: false.",
+                   file sets require-comment: false.\n\nA page by hand is acknowledged only by a \
+                   matcher for its label campana_page, or by an author whom it has reached.",
             examples: &[
                 ("ack add DiskFull -c 'replacing the disk'", "for the server's default duration"),
                 ("ack add team=db -d 2h -c failover", "for two hours"),
@@ -330,6 +337,36 @@ const ACK: Command = Command {
     ],
     default: Some("query"),
     ..Command::new("ack", "Acknowledge alerts, which stops their repeats and escalation.")
+};
+
+const PAGE: Command = Command {
+    commands: &[
+        Command {
+            more: "The page escalates as the receiver's own alerts do, until it is acknowledged. \
+                   Who is paged is printed to standard error. The same command within a minute \
+                   gives the same page.",
+            examples: &[("page add db-duty 'Checkout fails for all customers'", "wake that team")],
+            flags: &[Flag::new("author", Text, "", "Who pages; defaults to the current user.")
+                .of("NAME")
+                .short('a')],
+            values: values("words", "The receiver, and then a summary of up to 1,000 characters."),
+            ..Command::new("add", "Page a receiver with a text and print the ID.")
+        },
+        Command {
+            more: "The pages of `alert escalate --to` are among them, with the comment as their \
+                   summary.",
+            examples: &[("page query -o extended", "with the fingerprints of their alerts")],
+            flags: &[Flag::new("quiet", Switch, "false", "Print IDs only.").short('q')],
+            ..Command::new("query", "Show the open pages.")
+        },
+        Command {
+            examples: &[("page resolve $(campanactl page query -q)", "resolve all open pages")],
+            values: values("ids", "IDs of the pages to resolve."),
+            ..Command::new("resolve", "Resolve pages.")
+        },
+    ],
+    default: Some("query"),
+    ..Command::new("page", "Page a receiver by hand, and show or resolve pages.")
 };
 
 const SCHEDULE: Command = Command {
@@ -912,6 +949,7 @@ pub(crate) const PROGRAM: Command = Command {
         ALERT,
         SILENCE,
         ACK,
+        PAGE,
         SCHEDULE,
         Command {
             more: "Errors are reported with line and column, and the exit status is 1 if there \

@@ -5,12 +5,9 @@ mod run;
 use std::{fmt::Write as _, time::Duration};
 
 use campana_config::real_repeat_interval;
-use campana_core::{
-    label::Labels,
-    time::{
-        Stamp, Timestamp,
-        duration::{format_go_duration, format_prometheus},
-    },
+use campana_core::time::{
+    Stamp, Timestamp,
+    duration::{format_go_duration, format_prometheus},
 };
 use campana_host::trust;
 use campana_model::{
@@ -22,7 +19,7 @@ use campana_template::Time;
 use self::run::{Flush, Plan, Simulation};
 use crate::{
     args, configuration,
-    model::{Pairs, to_json},
+    model::to_json,
     session::{Failure, OutputFormat, Session, now, print},
 };
 
@@ -48,23 +45,22 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     } else {
         config
     };
-    let set = Labels::from_pairs(&labels);
     let mut ids = Vec::new();
-    config.tree.matches(&set, &mut ids);
+    config.tree.matches(&labels, &mut ids);
     let routes: Vec<Route> = ids.iter().map(|id| config.tree.route(*id).clone()).collect();
     let resolve_after = session.duration("resolve-after");
-    let escalations = config.extensions().escalations.iter().filter(|it| it.matchers.matches(&set));
+    let escalations =
+        config.extensions().escalations.iter().filter(|it| it.matchers.matches(&labels));
     let escalations: Vec<Escalation> = escalations.cloned().collect();
     let default_duration = |routes: &[Route]| default_duration(routes, &escalations, resolve_after);
     let duration = session.duration("for").unwrap_or_else(|| default_duration(&routes));
-    let plan =
-        Plan { labels: set, start, resend, resolve_after, duration: duration.min(DURATION_MAX) };
+    let plan = Plan { labels, start, resend, resolve_after, duration: duration.min(DURATION_MAX) };
     let run = run::run(config, &plan, FLUSHES_MAX);
     if session.output_format() == OutputFormat::Json {
         return print(&json(&run, &plan));
     }
     let layout = session.text("date.format");
-    let mut out = head(&labels, &plan, layout);
+    let mut out = head(&plan, layout);
     for route in &routes {
         about(&mut out, route);
         // Without `--for`, each route is shown for its own default duration.
@@ -107,9 +103,8 @@ fn default_duration(
     longest.max().unwrap_or_default()
 }
 
-fn head(labels: &Pairs, plan: &Plan, layout: &str) -> String {
-    let labels = Labels::from_pairs(labels);
-    let mut out = format!("Alert {labels} fires at {}", date(plan.start, layout));
+fn head(plan: &Plan, layout: &str) -> String {
+    let mut out = format!("Alert {} fires at {}", plan.labels, date(plan.start, layout));
     match plan.resolve_after {
         Some(after) => {
             let _ = writeln!(out, " and resolves {} later.", format_prometheus(after));

@@ -6,6 +6,7 @@ mod demo;
 mod import;
 mod ordinary;
 mod own;
+mod pages;
 mod same;
 mod server;
 

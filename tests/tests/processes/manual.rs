@@ -13,6 +13,7 @@ use std::{
 
 use campana_config::settings::{self, Parsed};
 use campana_core::simulation::compare::REPLAY_TOLERANCE;
+use campana_model::page_label::PAGE_LABEL;
 use campana_tests::{
     drivers::{Launcher, Output, Program, built_program, ctl},
     sink::Sink,
@@ -253,9 +254,9 @@ fn campana_specific_features_are_in_the_manual() {
     }
     check("these are campana's own, and in no page", &problems);
 
-    // Conversely, everything that the pages name must exist. The acknowledgement label of silences
-    // only looks like a metric.
-    let known = |metric: &&str| metrics.contains(metric);
+    // Conversely, everything that the pages name must exist. The label of pages by hand has the
+    // prefix of metrics.
+    let known = |name: &&str| metrics.contains(name) || *name == PAGE_LABEL;
     for start in ["campana_", "alertmanager_"] {
         let unknown = words(&manual, start, named).into_iter().filter(|metric| !known(metric));
         problems.extend(unknown.map(str::to_owned));
@@ -372,7 +373,7 @@ impl World {
         self.try_out(&command.replacen("campanactl", &with_url, 1))
     }
 
-    /// Runs `campanactl alert escalate` against a server with an alert that has a next step.
+    /// Runs `alert escalate` or `page add` against a server with an alert that has a next step.
     fn try_escalation(&self, command: &str) -> Result<(), String> {
         let directory = campana_tests::tempdir();
         let steps = "escalations: [{receiver: chat, steps: [{after: 15m, receiver: db-phone}]}]";
@@ -425,7 +426,9 @@ fn commands_of_the_manual_run() {
             let command = built.unwrap_or(command);
             let result = match command.split_whitespace().next() {
                 _ if command.starts_with("campanactl demo") => world.try_demo(&command),
-                _ if command.contains(" alert escalate ") => world.try_escalation(&command),
+                _ if command.contains(" alert escalate ") || command.contains(" page add ") => {
+                    world.try_escalation(&command)
+                }
                 // The history of this server covers seconds, not the default week.
                 _ if command.contains(" --fail-if=") => {
                     world.try_out(&format!("{command} --allow-partial-history"))

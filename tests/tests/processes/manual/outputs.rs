@@ -62,7 +62,7 @@ fn normalized(line: &str) -> String {
             word.chars().all(|letter| letter.is_ascii_hexdigit() || others.contains(letter))
         };
         match word.len() {
-            36 if consists_of("-") => "ID",
+            33 | 36 if consists_of("-") => "ID",
             10 if consists_of("-") && word.contains('-') => "DATE",
             8 if consists_of(":") && word.contains(':') => "TIME",
             _ if matches!(words.get(index + 1), Some(&("ms:" | "ago"))) => "DURATION",
