@@ -72,9 +72,9 @@ pub(super) fn run(config: Config, plan: &Plan, flushes_max: usize) -> Simulation
     let boot = Now { instant: Instant::from_nanos(0), wall: plan.start - BOOT };
     let begin = boot.instant + BOOT;
     let observer = Observer {
+        due: due_at_first_post(&config, &plan.labels),
         config,
         flushes: Vec::new(),
-        due: Vec::new(),
         receivers: RecordingReceivers::default(),
     };
     let mut run = Run::begin(boot, start, observer);
@@ -170,6 +170,15 @@ impl World for Observer {
         }
         input
     }
+}
+
+/// Returns the groups without a `group_wait`, which flush before [`find_due`] can see them.
+fn due_at_first_post(config: &Config, labels: &Labels) -> Vec<(Arc<str>, RouteId)> {
+    let mut ids = Vec::new();
+    config.tree.matches(labels, &mut ids);
+    let routes = ids.into_iter().map(|id| config.tree.route(id));
+    let due = routes.filter(|route| route.group_wait.is_zero());
+    due.map(|route| (route.group_key(&route.group_labels(labels)).into(), route.id)).collect()
 }
 
 /// Records which groups flush next.
