@@ -56,10 +56,7 @@ pub(super) fn next_wait<'a>(
         let duration = last.since(now) + Duration::from_secs(1);
         return Ok(Some(Wait { duration, is_unmuted: false }));
     }
-    // A copy resolves at the flush of its original, and is then pending itself.
-    let mut is_unmuted = view.alerts.iter().all(|(_, entry)| {
-        !entry.alert.is_resolved(now) || view.hand_pages().with_copy_of(entry.nflog_hash).is_empty()
-    });
+    let mut is_unmuted = true;
     let mut unmuted_from = |route: &Route, from: Timestamp| {
         let unmuted = first_unmuted(&view.config, route, from)?;
         is_unmuted &=

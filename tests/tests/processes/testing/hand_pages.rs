@@ -60,7 +60,7 @@ fn a_page_is_named_without_its_id() {
   expect: [&first {at: 0s, receiver: db, firing: Page}]
 - name: by its name, until the acknowledgement runs out
   events: [*db, {at: 1m, ack: {matchers: alertname=Page, for: 11m}}]
-  expect: [*first, {at: 15m, receiver: db, resolved: Page}]
+  expect: [*first, {at: 12m, receiver: db, resolved: Page}]
 - name: by its receiver
   events:
   - *db
@@ -70,7 +70,7 @@ fn a_page_is_named_without_its_id() {
   expect:
   - *first
   - {at: 0s, receiver: web, firing: {campana_page: web}}
-  - {at: 5m, receiver: web, resolved: Page}
+  - {at: 2m, receiver: web, resolved: Page}
   - {at: 3h, receiver: lead, firing: {campana_page: db}}
 - name: unacknowledged
   events: [*db, {at: 1m, ack: campana_page=db}, {at: 10m, expire: campana_page=db}]
@@ -80,11 +80,11 @@ fn a_page_is_named_without_its_id() {
   expect:
   - *first
   - {at: 1m, receiver: lead, firing: Page}
-  - {at: 5m, receiver: db, resolved: Page}
-  - {at: 5m, receiver: lead, resolved: Page}
+  - {at: 2m, receiver: db, resolved: Page}
+  - {at: 2m, receiver: lead, resolved: Page}
 - name: nobody answers
   events: [{page: {receiver: web, summary: x}}]
-  expect: [{receiver: web, firing: Page}, {between: [24h, 24h5m], receiver: web, resolved: Page}]
+  expect: [{receiver: web, firing: Page}, {at: 24h, receiver: web, resolved: Page}]
 "#,
         &[],
     );
@@ -103,8 +103,8 @@ fn a_copy_has_its_own_steps_and_resolves_with_its_original() {
   - {at: 5m, receiver: db, firing: {alertname: A, campana_page: db}}";
     for (event, last) in [
         ("ack: alertname=A", "at: 3h5m, receiver: lead, firing: A"),
-        ("resolve: A", "at: 15m, receiver: db, resolved: A"),
-        ("resolve: {campana_page: db}", "at: 10m, receiver: db, resolved: A"),
+        ("resolve: A", "at: 10m30s, receiver: db, resolved: A"),
+        ("resolve: {campana_page: db}", "at: 6m, receiver: db, resolved: A"),
     ] {
         let tests = format!("{start}\n  - {{at: 6m, {event}}}{expect}");
         let (code, out) = run(&tests, &[]);
