@@ -380,7 +380,7 @@ impl World {
         fs::write(directory.path().join("e.yml"), steps).expect("the directory is writable");
         let config = "route: {receiver: chat}
 receivers: [{name: chat, log_configs: [{}]}, {name: db-phone, log_configs: [{}]},
-  {name: network-duty, log_configs: [{}]}]";
+  {name: network-duty, log_configs: [{}]}, {name: team-db, log_configs: [{}]}]";
         let launcher = Launcher::new(&built_program("campana"), &directory).config(config);
         let server = launcher.flags(["--config.extensions-file=e.yml"]).start();
         let with_url = format!("campanactl --alertmanager.url={}", server.url());
