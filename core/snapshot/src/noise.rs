@@ -22,7 +22,11 @@ pub use self::clock::{Clock, NIGHT};
 
 use campana_base::time::Timestamp;
 use campana_config::Config;
-use campana_model::silence::Silence;
+use campana_model::{
+    on_call::hand_page::PAGE_ALERT_NAME,
+    page_label::{is_page, page_id},
+    silence::Silence,
+};
 use campana_storage::history::{
     Episode, Event, EventKind, Gap, HistoryFilter, NotificationRecord, RecordedHistory,
 };
@@ -118,8 +122,11 @@ impl<'a> Rows<'a> {
     }
 }
 
+/// Returns the name under which an alert counts. A person has sent the copies in a page by hand, so
+/// they are not the noise of their originals' rule.
 fn alertname(history: &RecordedHistory, alert: u32) -> &str {
-    history.alerts[alert as usize].0.get("alertname").unwrap_or_default()
+    let (labels, _) = &history.alerts[alert as usize];
+    if is_page(labels) { PAGE_ALERT_NAME } else { labels.get("alertname").unwrap_or_default() }
 }
 
 impl Report {
@@ -293,7 +300,10 @@ fn count_episodes<'a>(
     episodes: impl Iterator<Item = &'a Episode>,
 ) {
     let mut starts: BTreeMap<_, Vec<(u32, i64)>> = BTreeMap::new();
+    let mut counted_pages = BTreeSet::new();
     for episode in episodes {
+        let (labels, _) = &history.alerts[episode.alert as usize];
+        let page = page_id(labels);
         let notified =
             episode.told.iter().map(|index| history.text(history.told[*index as usize].receiver));
         let mut receivers: BTreeSet<_> = notified.collect();
@@ -301,7 +311,11 @@ fn count_episodes<'a>(
             receivers.insert("".into());
         }
         let lasted = episode.ended_at.map(|end| end.abs_diff(episode.starts_at));
-        let is_short = lasted.is_some_and(|us| Duration::from_micros(us) < SHORT_LIVED);
+        let is_short =
+            page.is_none() && lasted.is_some_and(|us| Duration::from_micros(us) < SHORT_LIVED);
+        // A page fires once, however many copies it has.
+        receivers
+            .retain(|receiver| page.is_none_or(|id| counted_pages.insert((id, receiver.clone()))));
         for receiver in receivers {
             rows.add(&receiver, [alertname(history, episode.alert)].into_iter(), |row| {
                 row.fired += 1;

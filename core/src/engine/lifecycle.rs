@@ -717,6 +717,10 @@ impl Engine {
         self.state.expire_alert(now, alert);
     }
 
+    pub(crate) fn replay_hold(&mut self, now: Now, alert: &Alert, hold: detail::SinglePostHold) {
+        self.state.set_hold(now, alert, hold);
+    }
+
     pub(crate) fn replay_annotations(&mut self, alert: &Alert) {
         self.state.annotate_alert(alert);
     }

@@ -215,6 +215,8 @@ fn explain<'a>(
             format!("the maintenance window {} mutes it", window.name)
         } else if let Some((receiver, integration)) = failed {
             format!("{receiver} {integration} cannot render or address a notification")
+        } else if config.tree.is_for_pages(route.id) {
+            format!("it is a page by hand that goes to {}", route.receiver)
         } else if received.keys().any(|slot| is_its(slot)) {
             let wait = format_prometheus(route.group_wait);
             format!("{} notifies {} after {wait}", route.key, route.receiver)

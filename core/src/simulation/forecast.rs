@@ -16,6 +16,7 @@ use campana_model::{
     decision_log::IntegrationId,
     group::Group,
     nflog::KeyKind,
+    on_call::hand_page::{Answer, UNANSWERED_MAX},
     silence::{self, Draft},
 };
 use campana_snapshot::{
@@ -165,6 +166,15 @@ fn groups_of<'a>(view: &'a View, ids: &BTreeSet<AlertId>) -> impl Iterator<Item 
     view.groups.iter().map(|(_, group)| group).filter(has_one)
 }
 
+/// Returns when the alert with this hash resolves by itself, if it belongs to a page by hand.
+fn page_end(view: &View, hash: u64) -> Option<Timestamp> {
+    let page = view.hand_pages().of_alert(hash)?;
+    Some(match view.records.answer(page, hash, view.at.wall) {
+        Answer::AnsweredUntil(at) => at,
+        Answer::UnansweredSince(at) => at + UNANSWERED_MAX,
+    })
+}
+
 impl Outcome {
     fn before(mut self, until: Timestamp) -> Vec<ForecastNotification> {
         self.sent.retain(|it| it.at < until);
@@ -240,7 +250,8 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns a node with the groups of the subject only. Their alerts, and those that inhibit
-    /// them, keep firing as if their senders renewed them.
+    /// them, keep firing as if their senders renewed them. The alerts of pages by hand fire until
+    /// their time is up.
     fn fork(&self) -> Engine {
         let (view, now) = (self.view, self.view.at.wall);
         let mut alerts = Slab::from(&view.alerts);
@@ -248,8 +259,8 @@ impl<'a> Subject<'a> {
             // A restored alert past its own end has no sender any more.
             let entry = alerts.get_mut(id.0).filter(|it| !it.alert.is_resolved(now));
             if let Some(entry) = entry.filter(|it| !it.is_stale(now)) {
-                (entry.alert.ends_at, entry.restored) =
-                    (Stamp::utc(now + FOREVER), Default::default());
+                let end = page_end(view, entry.nflog_hash).unwrap_or(now + FOREVER);
+                (entry.alert.ends_at, entry.restored) = (Stamp::utc(end), Default::default());
             }
         };
         let (mut first, mut second) = (Scratch::default(), Scratch::default());

@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 
 use campana_labels::Labels;
-use campana_model::inhibit::Rule;
+use campana_model::{inhibit::Rule, page_label::is_page};
 
 use super::tally::{ByBytes, Tally};
 
@@ -46,7 +46,8 @@ fn equal_values<'a>(rule: &Rule, labels: &'a Labels) -> Vec<&'a str> {
 }
 
 fn sources<'a>(tally: &'a Tally, rule: &Rule) -> Sources<'a> {
-    let mut episodes = Vec::from_iter(tally.episodes().filter(|it| rule.source.matches(&it.0.0)));
+    let is_source = |labels: &Labels| rule.source.matches(labels) && !is_page(labels);
+    let mut episodes = Vec::from_iter(tally.episodes().filter(|(ByBytes(own), _)| is_source(own)));
     episodes.sort_by_key(|it| it.1.seen_at);
     let mut sources = Sources::new();
     for (ByBytes(labels), episode) in episodes {

@@ -28,7 +28,7 @@ use campana_model::alert::Alert;
 use campana_snapshot::View;
 use campana_storage::{
     history::{
-        KEEPS_MUTED_RESOLUTIONS, RecordedHistory, Step, TICK,
+        HistoryFilter, KEEPS_MUTED_RESOLUTIONS, RecordedHistory, Step, TICK,
         detail::State,
         script::{Action, Purpose, Restart, Script},
     },
@@ -300,6 +300,11 @@ impl Replay {
                 let (key, entry) = &**record;
                 node.replay_record(*now, key, entry);
             }
+            Action::Page(page) => node.replay_page(*now, page),
+            Action::Hold(held) => {
+                let (alert, hold) = &**held;
+                node.replay_hold(*now, alert, *hold);
+            }
             Action::BeatGap(_) => {}
             Action::Recover(_) if self.is_down => {}
             Action::Recover(failure) => node.replay_recovery(*now, failure),
@@ -389,6 +394,14 @@ pub fn repeat(
         caveats.push(
             "history lacks a part of the server's state, because an earlier version recorded it or \
              the state was very large"
+                .into(),
+        );
+    }
+    let period = HistoryFilter { until: Some(until), ..HistoryFilter::default() };
+    if history.escalation_events(&period).iter().any(|event| event.escalation.receiver.is_some()) {
+        caveats.push(
+            "an earlier version has escalated alerts to a named receiver, and the replay does not \
+             notify that receiver"
                 .into(),
         );
     }

@@ -24,6 +24,7 @@ mod format;
 pub mod merge;
 mod mutes;
 pub mod on_call;
+mod page_update;
 pub mod periods;
 mod print;
 mod query;
@@ -60,6 +61,7 @@ pub use self::{
 pub use self::{
     detail::MuteCause,
     mutes::{Mute, MuteSource},
+    page_update::{PageChange, PageMember, PageUpdate},
 };
 
 const NAME: &str = "campana.history.";

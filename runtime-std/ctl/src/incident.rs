@@ -2,6 +2,7 @@
 
 mod anonymise;
 mod files;
+mod pages;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,6 +21,7 @@ use campana_host::files::glob;
 use campana_model::{
     alert::Alert,
     on_call::{Acknowledgement, ManualEscalation, Override},
+    page_label::{PAGE_LABEL, is_page},
     route::GroupBy,
     silence::Silence,
 };
@@ -30,7 +32,10 @@ use campana_storage::history::{
 use campana_yaml::{Out, emit::Key};
 use serde_json::Value;
 
-use self::files::{File, Files};
+use self::{
+    files::{File, Files},
+    pages::{Answer, Page, Pages},
+};
 use crate::{
     history::{query, read_history},
     model::ApiTime,
@@ -56,7 +61,8 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let files = Files::new(session, recorded)?;
     let mut crashes = history.gaps(replay_input.begins, replay_input.ends);
     crashes.retain(|gap| gap.cause == GapCause::Crashed);
-    let mut incident = Incident::new(&replay_input, &query, &config, &crashes)?;
+    let pages = Pages::new(&history, &query, (replay_input.begins, replay_input.ends));
+    let mut incident = Incident::new(&replay_input, &query, &config, &crashes, pages)?;
     incident.acknowledge(&history.acknowledgements());
     incident.add_escalations(&history);
     incident.add_overrides(history.overrides());
@@ -65,6 +71,9 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         incident.events.retain(|(_, event)| match event {
             IncidentEvent::Fails(name) | IncidentEvent::Works(name) => {
                 tested.receiver(name).is_some()
+            }
+            IncidentEvent::Paged(page) | IncidentEvent::Answered(Answer { page, .. }) => {
+                tested.check_pageable(&page.receiver).is_ok()
             }
             IncidentEvent::Overridden(it) => {
                 tested.roster(&Default::default()).defect(it).is_none()
@@ -137,6 +146,8 @@ enum IncidentEvent {
     Acknowledged(Labels, Timestamp),
     /// Somebody escalates an alert by hand.
     Escalated(Labels, Arc<ManualEscalation>),
+    Paged(Page),
+    Answered(Answer),
     Overridden(Arc<Override>),
     Silenced(Box<Silence>),
     Fails(String),
@@ -169,8 +180,11 @@ impl Incident {
         query: &HistoryFilter,
         config: &Config,
         crashes: &[Gap],
+        pages: Pages,
     ) -> Result<Self, Failure> {
-        let is_selected = |labels: &Labels| query.matches(labels);
+        let is_selected = |labels: &Labels| {
+            !is_page(labels) && (query.matches(labels) || pages.has_copy_of(labels))
+        };
         let targets = targets(replay_input, query.since, is_selected);
         let is_relevant = |labels: &Labels| {
             let mut rules = config.inhibit_rules.iter().filter(|rule| rule.source.matches(labels));
@@ -179,11 +193,11 @@ impl Incident {
         };
         let mut firing: BTreeSet<Vec<u8>> = BTreeSet::new();
         let mut events = Vec::new();
-        let mut notes = Vec::new();
+        let mut notes = pages.notes.clone();
         let since = query.since.max(replay_input.begins);
         let mut alert = |at: Timestamp, alert: &Alert, ends: bool| {
             let labels = &alert.labels;
-            if !is_relevant(labels) {
+            if is_page(labels) || !is_relevant(labels) {
                 return;
             }
             let key = labels.as_bytes().to_vec();
@@ -228,6 +242,9 @@ impl Incident {
             }
         }
         events.extend(others);
+        events.extend(pages.requests.into_iter().map(|page| (page.at, IncidentEvent::Paged(page))));
+        let answers = pages.answers.into_iter();
+        events.extend(answers.map(|answer| (answer.page.at, IncidentEvent::Answered(answer))));
         events.sort_by_key(|(at, _)| *at);
         // Episodes that ended before the period are not part of the incident.
         let mut over: BTreeSet<Vec<u8>> = BTreeSet::new();
@@ -254,7 +271,19 @@ impl Incident {
             }
             _ => true,
         });
-        let is_alert = |it: &&(Timestamp, IncidentEvent)| matches!(it.1, IncidentEvent::Fires(..));
+        // A copy can outlast its original, which a test then does not have.
+        events.retain_mut(|(_, event)| match event {
+            IncidentEvent::Paged(page) | IncidentEvent::Answered(Answer { page, .. })
+                if !page.originals.is_empty() =>
+            {
+                page.originals.retain(|labels| seen.contains(labels));
+                !page.originals.is_empty()
+            }
+            _ => true,
+        });
+        let is_alert = |(_, event): &&(Timestamp, IncidentEvent)| {
+            matches!(event, IncidentEvent::Fires(..) | IncidentEvent::Paged(_))
+        };
         let Some((first, _)) = events.iter().find(is_alert) else {
             return Err("no matching alert fired in this period".to_owned());
         };
@@ -324,12 +353,15 @@ impl Incident {
     }
 
     fn labels(&mut self) -> impl Iterator<Item = &mut Labels> {
-        self.events.iter_mut().filter_map(|(_, event)| match event {
+        self.events.iter_mut().flat_map(|(_, event)| match event {
             IncidentEvent::Fires(labels, _)
             | IncidentEvent::Resolves(labels)
             | IncidentEvent::Escalated(labels, _)
-            | IncidentEvent::Acknowledged(labels, _) => Some(labels),
-            _ => None,
+            | IncidentEvent::Acknowledged(labels, _) => std::slice::from_mut(labels),
+            IncidentEvent::Paged(page) | IncidentEvent::Answered(Answer { page, .. }) => {
+                &mut page.originals[..]
+            }
+            _ => &mut [],
         })
     }
 
@@ -464,6 +496,7 @@ impl Incident {
     fn events(&self) -> Vec<Out> {
         let mut events: Vec<(u128, &str, Out)> = Vec::new();
         let mut silences: Vec<&str> = Vec::new();
+        let mut page_count = 0;
         for (at, event) in &self.events {
             let offset = self.offset(*at);
             let (action, value) = match event {
@@ -490,6 +523,24 @@ impl Incident {
                     fields
                         .extend(request.receiver.iter().map(|name| ("receiver", Out::text(name))));
                     ("escalate", map(fields))
+                }
+                IncidentEvent::Paged(page) if page.originals.is_empty() => {
+                    // A test has no texts of users, and the same text would be the same page.
+                    page_count += 1;
+                    let summary = Out::text(&format!("page {page_count}"));
+                    (
+                        "page",
+                        map(vec![("receiver", Out::text(&page.receiver)), ("summary", summary)]),
+                    )
+                }
+                IncidentEvent::Paged(page) => {
+                    let receiver = Out::text(&page.receiver);
+                    ("escalate", map(vec![("matchers", page.selection()), ("receiver", receiver)]))
+                }
+                IncidentEvent::Answered(answer) if self.offset(answer.until) <= offset => continue,
+                IncidentEvent::Answered(Answer { page, until }) => {
+                    let length = duration(self.offset(*until) - offset);
+                    ("ack", map(vec![("matchers", page.own_selection()), ("for", length)]))
                 }
                 IncidentEvent::Overridden(it) => {
                     let (starts, until) =
@@ -588,7 +639,9 @@ fn expectation(notice: &Notification) -> Out {
     let alerts = |status: &str| -> Vec<Out> {
         let all = notice.body["alerts"].as_array().into_iter().flatten();
         let all = all.filter(|alert| alert["status"] == status);
-        all.map(|alert: &Value| self::alert(&simulated::labels_of(alert))).collect()
+        // The ID of a page is random.
+        let labels = |alert: &Value| simulated::labels_of(alert).filter(|name| name != PAGE_LABEL);
+        all.map(|alert| self::alert(&labels(alert))).collect()
     };
     // `at` has millisecond precision, and a retry does not fall on a whole millisecond.
     let millis = notice.at * 1e3;

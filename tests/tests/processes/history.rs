@@ -3,6 +3,7 @@
 mod explanations;
 mod memory;
 mod mutations;
+mod pages;
 mod periods;
 mod recording;
 mod report;

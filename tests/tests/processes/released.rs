@@ -240,6 +240,24 @@ fn released_old_pages_responders_and_senders_load_completely(executable: &Path) 
     }
 }
 
+#[test]
+fn a_released_escalation_to_a_receiver_is_shown_and_replayed() {
+    for release in releases_with("teams.tar.gz", 1) {
+        let directory = unpack(&release.join("teams.tar.gz"));
+        let shim = clock_just_after(last_write(directory.path()));
+        let run = |name: &str| {
+            let mut command = Ctl::new(directory.path()).command(&[name, "--history=data"]);
+            Output::of(command.envs(shim.variables()))
+        };
+        let shown = run("history").success();
+        let is_escalation =
+            |line: &str| line.contains("escalated") && line.contains("to network by");
+        assert!(shown.lines().any(is_escalation), "{shown}");
+        let Output { code, out, err } = run("replay");
+        assert!(code <= 1 && out.contains("identical in the replay"), "{out}{err}");
+    }
+}
+
 fn unpack(sample: &Path) -> tempfile::TempDir {
     let directory = campana_tests::tempdir();
     let mut unpack = Command::new("tar");

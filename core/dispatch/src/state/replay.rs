@@ -10,9 +10,9 @@ use campana_base::{
     map::Map,
     time::{Now, Timestamp},
 };
-use campana_model::alert::{Alert, AtStop, Mark, Restored};
+use campana_model::alert::{Alert, AtStop, Mark, Restored, Watch};
 use campana_storage::{
-    history::detail::{AlertState, Timer},
+    history::detail::{AlertState, SinglePostHold, Timer},
     persist::GroupMark,
 };
 
@@ -43,6 +43,17 @@ impl State {
         }
         let is_renewed =
             |state: &&AlertState| state.ends_at > now.wall && state.restored == Restored::default();
+        // A renewed alert has no end in a replay, which must not look like the hold of a single post.
+        let is_held = |state: &&AlertState| {
+            state.timeout && state.ends_at > state.updated_at + config.resolve_timeout
+        };
+        let unheld = states.iter().filter(|state| is_renewed(state) && !is_held(state));
+        let unheld = BTreeSet::from_iter(unheld.map(|state| state.hash));
+        for id in (0..self.alerts.end()).map(AlertId) {
+            if self.alerts.get(id).is_some_and(|entry| unheld.contains(&entry.nflog_hash)) {
+                self.put_hold(id, SinglePostHold::None);
+            }
+        }
         self.extend_alerts(
             now,
             &Vec::from_iter(states.iter().filter(|state| !is_renewed(state)).copied()),
@@ -101,13 +112,39 @@ impl State {
         if let Some(id) = self.find_alert(alert) {
             self.alerts.set_end(id, alert.ends_at.at, now.wall);
             self.alerts.get_mut(id).expect("just found").alert.starts_at = alert.starts_at;
+            self.put_hold(id, SinglePostHold::None);
         }
+    }
+
+    /// Gives a stored alert its recorded hold, and the end of the recorded `alert`.
+    pub fn set_hold(&mut self, now: Now, alert: &Alert, hold: SinglePostHold) {
+        if let Some(id) = self.find_alert(alert) {
+            self.alerts.set_end(id, alert.ends_at.at, now.wall);
+            self.put_hold(id, hold);
+            // A post has ended the hold, and a new firing cannot start after the last post.
+            if hold == SinglePostHold::None {
+                self.alerts.get_mut(id).expect("just found").alert.updated_at = now.wall;
+            }
+        }
+    }
+
+    /// Replaces the replay's own checks of a single post with a recorded hold.
+    fn put_hold(&mut self, id: AlertId, hold: SinglePostHold) {
+        self.single_posts.remove(id);
+        let entry = self.alerts.get_mut(id).expect("the caller has found it");
+        entry.alert.timeout = hold != SinglePostHold::None;
+        entry.watch = match hold {
+            SinglePostHold::None => Watch::None,
+            SinglePostHold::Held => Watch::SinglePost,
+            SinglePostHold::Lingering => Watch::Lingering,
+        };
     }
 
     /// Lets an alert expire as recorded.
     pub fn expire_alert(&mut self, now: Now, alert: &Alert) {
         if let Some(id) = self.find_alert(alert) {
             self.release_post(now.wall, id);
+            self.alerts.get_mut(id).expect("just found").watch = Watch::None;
             self.alerts.set_end(id, alert.ends_at.at.min(now.wall), now.wall);
         }
     }

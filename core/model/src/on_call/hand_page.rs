@@ -143,6 +143,11 @@ impl PageAlert {
         }
     }
 
+    /// Returns an open alert with nothing but its labels, which is all that a replay reads.
+    pub fn of_labels(labels: Labels) -> Self {
+        Self::new(labels, Labels::empty(), Arc::default())
+    }
+
     fn new(labels: Labels, annotations: Labels, generator_url: Arc<str>) -> Self {
         let hash = labels.nflog_hash();
         Self { hash, labels, annotations, generator_url, original: None, recorded_end: None }

@@ -5,8 +5,15 @@ use alloc::{boxed::Box, sync::Arc};
 use campana_base::time::Now;
 use campana_config::access::Actor;
 use campana_dispatch::on_call::hand_pages;
-use campana_model::{alert::AlertBatch, on_call::PageDraft};
+use campana_model::{
+    alert::AlertBatch,
+    on_call::{
+        HandPage, PageDraft,
+        record::{Content, Id},
+    },
+};
 use campana_snapshot::request::{RequestError, Response};
+use campana_storage::history::script::LONG;
 
 use crate::engine::{
     Engine, Handled, access,
@@ -43,6 +50,15 @@ impl Engine {
             Err(_) => Err(RequestError::NotFound),
         };
         Handled::Journaled(result, "the page was resolved")
+    }
+
+    /// Stores a recorded page. It does not expire, since history has no renewals.
+    pub(crate) fn replay_page(&mut self, now: Now, recorded: &HandPage) {
+        let known = self.records.hand_pages().get(&recorded.id);
+        let page = known.map_or_else(|| recorded.clone(), |known| known.merge(recorded));
+        let id = Id::HandPage(page.id.clone());
+        self.records.write(now.wall, id, now.wall + LONG, Content::HandPage(page.into()));
+        self.drain(now, Scope::Changes);
     }
 
     /// Audits an `action` on a page, and brings its alerts up to date before the response.

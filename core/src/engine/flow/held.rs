@@ -8,9 +8,10 @@ use campana_dispatch::{
     on_call::hold,
     state::lapses::{Lapse, LapseMessage},
 };
-use campana_model::alert::Change;
+use campana_model::alert::{Change, Watch, firing::Update};
+use campana_storage::history::detail::{Detail, SinglePostHold};
 
-use crate::engine::{Engine, phase::Phase};
+use crate::engine::{Engine, observation::Observation, phase::Phase};
 
 impl Engine {
     /// Runs a batch of the checks of single posts that are due, and all after a start or a pause.
@@ -38,9 +39,34 @@ impl Engine {
         let post = self.state.single_posts().get(id).expect("the caller has found it");
         let is_regrouping = self.phase() == Phase::Regrouping;
         let next = hold::next_check(&mut self.parts(now).cx, id, &post, is_regrouping);
+        let entry = self.state.alerts().get(id).expect("a single post goes with its alert");
+        let before = SinglePostHold::of(entry, self.state.config().resolve_timeout);
         if self.state.set_check(now.wall, id, next, &mut self.effects.logger()) {
             self.storage.note_alert(now.instant, id, Change::Life);
             self.note_running(now);
+        }
+        self.report_hold(now, id, before);
+    }
+
+    /// Reports that a post has ended the hold of an alert, if it had one.
+    #[cold]
+    pub(super) fn report_posted_hold(&mut self, now: Now, update: &Update) {
+        let last = update.before;
+        let has_moved_end = last.ends_at > last.at + self.state.config().resolve_timeout;
+        let before = match last.watch {
+            Watch::Lingering => SinglePostHold::Lingering,
+            Watch::SinglePost if has_moved_end => SinglePostHold::Held,
+            Watch::None | Watch::SinglePost | Watch::OldEnds | Watch::AwaitsRepeat => return,
+        };
+        self.report_hold(now, update.id, before);
+    }
+
+    /// Reports the hold of a firing alert if it has changed, because a replay cannot derive it.
+    fn report_hold(&mut self, now: Now, id: AlertId, before: SinglePostHold) {
+        let entry = self.state.alerts().get(id).expect("the caller has seen it");
+        let hold = SinglePostHold::of(entry, self.state.config().resolve_timeout);
+        if hold != before && !entry.alert.is_resolved(now.wall) {
+            self.report(now, &Observation::Noted(&Detail::Hold(entry.nflog_hash, hold)));
         }
     }
 

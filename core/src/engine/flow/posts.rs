@@ -18,7 +18,7 @@ use campana_labels::Labels;
 use campana_model::{
     alert,
     alert::{
-        AlertBatch, AlertTimes, Change, Rejected, firing,
+        AlertBatch, AlertTimes, Change, Rejected, Watch, firing,
         firing::{Evidence, Transition, Update},
     },
 };
@@ -124,6 +124,9 @@ impl Engine {
                     now,
                     &Observation::Updated { update: &update, posted: &posted, has_revoked },
                 );
+            }
+            if before.watch != Watch::None {
+                self.report_posted_hold(now, &update);
             }
             match transition {
                 Transition::New => self.add_new(now, id, is_recorded),

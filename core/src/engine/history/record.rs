@@ -38,6 +38,7 @@ use campana_model::{
 };
 use campana_snapshot::metrics::FailureReason;
 use campana_storage::history::{
+    PageUpdate,
     detail::{Coverage, CoverageChange, Detail, Outcome, Post, Target},
     on_call::ESCALATION_REASON,
 };
@@ -204,15 +205,19 @@ impl History {
         }
     }
 
-    /// Records that an alert began a new firing after a time in which no member ran.
+    /// Records that an alert began a new firing after a time in which no member ran, or after it
+    /// has lingered.
     fn record_new_start(&mut self, cx: &ObserverContext<'_>, id: AlertId, end: firing::End) {
         let Some(entry) = cx.alerts.get(id) else { return };
         self.mutes.begin_firing(entry);
         self.note_detail(cx.now, Detail::NewStart);
-        self.note(
-            cx.now,
-            NoteKind::Ends { hash: entry.nflog_hash, at: end.at, is_explicit: false },
-        );
+        // Without a downtime since its last post, the alert has fired until now.
+        let has_lingered = end.at >= cx.downtime.resumed_at();
+        if has_lingered {
+            self.note_detail(cx.now, Detail::Began(end.at));
+        }
+        let at = if has_lingered { cx.now.wall } else { end.at };
+        self.note(cx.now, NoteKind::Ends { hash: entry.nflog_hash, at, is_explicit: false });
         self.record_alert(cx, id);
     }
 
@@ -433,10 +438,10 @@ impl History {
                 let detail = Detail::ManualEscalation(key.clone(), entry.clone());
                 return self.note_detail(cx.now, detail);
             }
+            Id::HandPage(id) => return self.record_page(cx, id, changed),
             Id::AcknowledgedFiring(hash, id) => (*hash, id),
             Id::Count(..)
             | Id::Handoff(_)
-            | Id::HandPage(_)
             | Id::Heartbeat(..)
             | Id::Message(_)
             | Id::Notice(..)
@@ -467,6 +472,21 @@ impl History {
                 CoverageChange::Resumed
             };
             self.note_coverage(cx, acknowledgement, [hash].into(), change);
+        }
+    }
+
+    /// Records the alerts of a page by hand that have begun or ended. A renewal has none.
+    fn record_page(&mut self, cx: &ObserverContext<'_>, id: &str, changed: &Changed) {
+        let Some(new) = cx.records.hand_pages().get(id) else { return };
+        let old = match &changed.old {
+            Some(Content::HandPage(old)) => Some(&**old),
+            _ => None,
+        };
+        // A page that was made here is new, even if the clock was set back.
+        let is_own = changed.is_shared && old.is_none();
+        let since = if is_own { new.created_at } else { cx.started_at };
+        for update in PageUpdate::between(old, new, since) {
+            self.note_detail(cx.now, Detail::Page(update));
         }
     }
 

@@ -364,6 +364,35 @@ fn a_runtime_that_does_not_apply_the_rules_fails_closed() {
 }
 
 #[test]
+fn the_audit_trail_has_pages_and_alone_names_who_resolved_one() {
+    let mut rig = Rig::with(&config(), Saved { history: Some(Vec::new()), ..Saved::default() }, 0);
+    let draft = campana_model::on_call::PageDraft::new("hook".into(), "help".into(), "x".into());
+    let paged = rig.call_as("sam", Request::CreatePage(Box::new(draft)));
+    let Ok(Response::Paged(paged)) = paged else { panic!("{paged:?}") };
+    assert_matches!(rig.call_as("bob", Request::ResolvePage(paged.id.clone())), Ok(_));
+    rig.until(5000);
+    let files = rig.world.records.clone().into_iter().collect();
+    let (history, all) =
+        (campana_storage::history::RecordedHistory::read(files), Default::default());
+    let trail = history.audit_trail(&all).into_iter();
+    let trail = trail.map(|(_, record)| {
+        format!(
+            "{} {} {}",
+            record.user.as_deref().unwrap_or_default(),
+            record.action,
+            record.object
+        )
+    });
+    let expected = ["sam page.create", "bob page.resolve"];
+    assert_eq!(
+        Vec::from_iter(trail),
+        expected.map(|own| format!("{own} {} to \"hook\"", paged.id))
+    );
+    let events = history.page_events(&all);
+    assert!(events.len() == 2 && !format!("{events:?}").contains("bob"), "{events:?}");
+}
+
+#[test]
 fn a_stored_audit_record_stays_readable() {
     const SAMPLE: &[u8] = b"\x0e\x01\x03ann\x03::1\x06reload\x01x\x01\x02no\x07";
     let read = |bytes: &[u8]| match postcard::from_bytes(bytes) {

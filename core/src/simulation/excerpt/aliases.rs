@@ -15,7 +15,13 @@ use campana_config::{Config, Selector, rewrite_selectors, shareable};
 use campana_dispatch::state::group_timer;
 use campana_integrations::data::quote_meta;
 use campana_labels::{Labels, Matcher, Matchers, Mode, Op, parse};
-use campana_model::nflog::{self, Value, hashes::sorted};
+use campana_model::{
+    nflog::{self, Value, hashes::sorted},
+    on_call::{
+        hand_page::PageAlert,
+        record::{Content, Id, Record},
+    },
+};
 use campana_storage::{
     history::{
         EventKind, RecordedHistory,
@@ -208,6 +214,9 @@ impl Aliases {
 
     /// Rewrites a log entry or an on-call record.
     fn record(&self, key: &mut nflog::Key, entry: &mut nflog::Entry) {
+        if let Some(id @ Id::HandPage(_)) = Id::decode(key) {
+            return self.page(&id, entry);
+        }
         *key = self.log_key(key);
         for hashes in [&mut entry.firing, &mut entry.resolved] {
             *hashes = Arc::from(self.hash_list(hashes));
@@ -224,6 +233,17 @@ impl Aliases {
         }
     }
 
+    /// Rewrites the record of a page, of which [`State::reduce_log`] has left only the labels.
+    fn page(&self, id: &Id, entry: &mut nflog::Entry) {
+        let mut record = Record::decode(id, entry);
+        if let Content::HandPage(page) = &mut record.content {
+            for alert in &mut Arc::make_mut(page).alerts {
+                *alert = PageAlert::of_labels(self.labels(&alert.labels));
+            }
+        }
+        *entry = record.encode();
+    }
+
     /// Rewrites a detail. The match is exhaustive, because a new one may name alerts or groups.
     pub(super) fn detail(&self, detail: &mut Detail) {
         match detail {
@@ -235,6 +255,14 @@ impl Aliases {
             Detail::Posted(post) => post.hash = self.hash(post.hash),
             Detail::Acknowledgement(key, entry) | Detail::ManualEscalation(key, entry) => {
                 self.record(key, entry);
+            }
+            Detail::Hold(hash, _) => *hash = self.hash(*hash),
+            Detail::Page(update) => {
+                update.text = clean_urls(&update.text).into();
+                for alert in &mut update.alerts {
+                    alert.hash = self.hash(alert.hash);
+                    alert.original = alert.original.map(|hash| self.hash(hash));
+                }
             }
             Detail::Coverage(coverage) => coverage.alerts = self.hash_list(&coverage.alerts),
             Detail::Muted(cause, hashes) => {

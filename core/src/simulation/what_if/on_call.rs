@@ -13,11 +13,11 @@ use crate::simulation::tally::Tally;
 
 /// Returns a note if people acknowledged alerts, since they might have reacted differently.
 pub(super) fn acknowledgements(script: &Script) -> Option<String> {
-    let is_override = |key| matches!(Id::decode(key), Some(Id::Override(_)));
+    let is_reaction = |key| !matches!(Id::decode(key), Some(Id::Override(_) | Id::HandPage(_)));
     let has_any = script
         .steps
         .iter()
-        .any(|it| matches!(&it.action, Action::Record(it) if !is_override(&it.0)))
+        .any(|it| matches!(&it.action, Action::Record(it) if is_reaction(&it.0)))
         || script
             .first
             .saved

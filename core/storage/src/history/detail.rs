@@ -17,15 +17,21 @@ use core::time::Duration;
 use campana_base::time::Timestamp;
 use campana_labels::{Labels, quote::quote};
 use campana_model::{
-    alert::{Alert, Restored, firing::Cause},
+    alert::{Alert, Entry, Restored, Watch, firing::Cause},
     nflog::{self, Notified, Value, codec, group_key},
-    on_call::{Acknowledgement, Duty, message::IgnoreReason, record::Id},
+    on_call::{
+        Acknowledgement, Duty,
+        hand_page::PageAlert,
+        message::IgnoreReason,
+        record::{Content, Id, Record},
+    },
 };
 use serde::{Deserialize, Serialize};
 
 use super::{
     audit::AuditRecord,
     format::{HEADER, block, is_torn, next_block, put_bytes, tag},
+    page_update::PageUpdate,
 };
 use crate::persist::{GroupMark, GroupState};
 
@@ -55,7 +61,8 @@ pub enum Detail {
     Extended(Vec<AlertState>, bool),
     /// A firing alert was posted again, and that had an effect beyond its renewal.
     Posted(Post),
-    /// The start of the resolved alert that follows.
+    /// The start of the resolved alert that follows or, after [`NewStart`](Self::NewStart), its last
+    /// post if it has fired for longer.
     Began(Timestamp),
     /// The post of the resolved alert that follows only changed its times.
     Repeated,
@@ -74,7 +81,7 @@ pub enum Detail {
     /// more than half its timeout are recorded.
     BeatGap(nflog::Key, Timestamp, Timestamp),
     /// The expiry and the start that follow separate two firings around a time in which no member
-    /// ran. The server never had the alert as resolved.
+    /// ran, or at the post of an alert that lingered. The server never had the alert as resolved.
     NewStart,
     /// An acknowledgement stopped covering some of its alerts, or covers them again.
     Coverage(Coverage),
@@ -93,6 +100,35 @@ pub enum Detail {
     /// The overrides that have not ended when the file begins. Each record has its own format
     /// number. A [`State`] has them too, but queries skip it, and a large server writes none.
     Overrides(Vec<(nflog::Key, nflog::Entry)>),
+    /// Some alerts of a page by hand have begun or ended.
+    Page(PageUpdate),
+    /// The hold of the alert with this hash has changed. A replay cannot derive that, because it
+    /// does not know which alerts their senders renew.
+    Hold(u64, SinglePostHold),
+}
+
+/// Whether an alert fires only because it was posted once and has escalation steps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SinglePostHold {
+    /// It has the end that its sender gave it.
+    None,
+    /// Its end was moved.
+    Held,
+    /// Its end was moved, and its last step is over.
+    Lingering,
+}
+
+impl SinglePostHold {
+    /// Returns the hold of a stored alert.
+    pub fn of(entry: &Entry, resolve_timeout: Duration) -> Self {
+        if entry.watch == Watch::Lingering {
+            Self::Lingering
+        } else if entry.was_held(resolve_timeout) {
+            Self::Held
+        } else {
+            Self::None
+        }
+    }
 }
 
 /// An integration that has kept none of its destinations.
@@ -294,6 +330,7 @@ impl Detail {
                 | Self::ManualEscalation(..)
                 | Self::Duty(_)
                 | Self::Muted(..)
+                | Self::Page(_)
         );
         records.push(if is_for_queries { tag::DETAIL } else { tag::REPLAY_DETAIL });
         put_bytes(records, &postcard::to_vec(self).expect("plain data encodes"));
@@ -339,6 +376,22 @@ fn open(entry: &nflog::Entry) -> Vec<u64> {
     Notified::decode(entry.clone()).open().collect()
 }
 
+/// Reduces the record of a page to some of its alerts, without its texts and without the user who
+/// has resolved it. Returns whether an alert is left.
+fn reduce_page(id: &Id, entry: &mut nflog::Entry, is_kept: impl Fn(&PageAlert) -> bool) -> bool {
+    let mut record = Record::decode(id, entry);
+    let Content::HandPage(page) = &mut record.content else { return false };
+    let page = Arc::make_mut(page);
+    let kept = page.alerts.iter().filter(|alert| is_kept(alert));
+    page.alerts = kept.map(|alert| PageAlert::of_labels(alert.labels.clone())).collect();
+    page.text = Arc::default();
+    if page.alerts.is_empty() {
+        return false;
+    }
+    *entry = record.encode();
+    true
+}
+
 impl State {
     /// Keeps the log records that matter to some alerts or, with `keeps_open`, have any alert that
     /// the receiver may consider firing. Removes the data of integrations, such as message ids.
@@ -346,6 +399,11 @@ impl State {
         let superseding = self.superseding_keys(alerts);
         self.nflog.retain_mut(|(key, entry)| {
             if let Some(id) = Id::decode(key) {
+                if matches!(id, Id::HandPage(_)) {
+                    return reduce_page(&id, entry, |alert| {
+                        alerts.contains_key(&alert.hash) || keeps_open && alert.end().is_none()
+                    });
+                }
                 return keeps_open
                     || match id {
                         Id::AcknowledgedFiring(hash, _) | Id::Count(hash, _) => {

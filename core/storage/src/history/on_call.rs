@@ -1,7 +1,12 @@
-//! Acknowledgements, manual escalations and overrides in history, whose details hold their
-//! notification log records.
+//! Acknowledgements, manual escalations, pages by hand and overrides in history, as the events
+//! that their details stand for.
 
-use alloc::{collections::BTreeMap, string::ToString as _, sync::Arc, vec::Vec};
+use alloc::{
+    collections::BTreeMap,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 
 use campana_base::{json::Json, time::Timestamp};
 use campana_labels::Matchers;
@@ -15,7 +20,7 @@ use campana_model::{
 };
 
 use super::{
-    Event, HistoryFilter, Record, RecordedHistory,
+    Event, HistoryFilter, PageChange, PageUpdate, Record, RecordedHistory,
     detail::{CoverageChange, Detail, IgnoredReply},
     event_json, print,
     search::contains_words,
@@ -33,6 +38,12 @@ pub const IGNORED_REPLY_KIND: &str = "ignored-reply";
 
 /// The kind of [`EscalationEvent`]s in queries.
 pub const ESCALATION_KIND: &str = "escalation";
+
+/// The kind of the [`PageEvent`]s that create a page, in queries.
+pub const PAGE_KIND: &str = "page";
+
+/// The kind of the other [`PageEvent`]s in queries.
+pub const PAGE_CHANGE_KIND: &str = "page-change";
 
 /// The kind of [`OverrideEvent`]s in queries.
 pub const OVERRIDE_KIND: &str = "override";
@@ -166,6 +177,45 @@ impl EscalationEvent {
     }
 }
 
+/// Somebody has paged a receiver, or some alerts of that page have ended, here or on a peer.
+#[derive(Clone, Debug)]
+pub struct PageEvent {
+    /// When this server learned of it.
+    pub at: Timestamp,
+    /// The page and its change.
+    pub update: PageUpdate,
+    /// Its alerts that the query selects, by their indexes in [`RecordedHistory::alerts`].
+    pub alerts: Vec<u32>,
+    /// The same for the originals of its copies.
+    pub originals: Vec<u32>,
+}
+
+impl PageEvent {
+    const fn kind(change: PageChange) -> &'static str {
+        if change.is_beginning() { PAGE_KIND } else { PAGE_CHANGE_KIND }
+    }
+
+    fn write_json(&self, json: &mut Json, history: &RecordedHistory) {
+        let update = &self.update;
+        json.object(|json| {
+            time_json(json, "at", self.at);
+            json.text("kind", Self::kind(update.change));
+            json.text("id", &update.id);
+            json.text("receiver", &update.receiver);
+            json.text("createdBy", &update.created_by);
+            if update.change.is_beginning() {
+                json.text("summary", &update.text);
+            } else {
+                let (reason, _) = update.change.describe();
+                json.text("reason", reason);
+                json.truth("open", update.is_open);
+            }
+            acknowledged_json(json, history, &self.alerts);
+            firing_json(json, "originals", history, &self.originals);
+        });
+    }
+}
+
 /// An override was created or ended, here or on a peer.
 #[derive(Clone, Debug)]
 pub struct OverrideEvent {
@@ -207,6 +257,8 @@ pub enum AnyEvent {
     IgnoredReply(IgnoredReplyEvent),
     /// A manual escalation.
     Escalation(EscalationEvent),
+    /// The creation or an end of a page by hand.
+    Page(PageEvent),
     /// The creation or the end of an override.
     Override(OverrideEvent),
 }
@@ -220,6 +272,7 @@ impl AnyEvent {
             Self::Coverage(event) => event.at,
             Self::IgnoredReply(event) => event.at,
             Self::Escalation(event) => event.at,
+            Self::Page(event) => event.at,
             Self::Override(event) => event.at,
         }
     }
@@ -232,6 +285,7 @@ impl AnyEvent {
             Self::Coverage(event) => return event.write_json(json, history),
             Self::IgnoredReply(event) => return event.write_json(json, history),
             Self::Escalation(event) => return event.write_json(json, history),
+            Self::Page(event) => return event.write_json(json, history),
             Self::Override(event) => return event.write_json(json),
         };
         let it = &event.acknowledgement;
@@ -260,11 +314,15 @@ pub(super) fn decode(key: &nflog::Key, entry: &nflog::Entry) -> Option<Content> 
 }
 
 fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[u32]) {
-    json.key("alerts");
+    firing_json(json, "alerts", history, alerts);
+}
+
+fn firing_json(json: &mut Json, key: &str, history: &RecordedHistory, alerts: &[u32]) {
+    json.key(key);
     json.list(alerts, |json, it| {
         json.object(|json| {
             print::alert(json, history, *it);
-            // Their state when they were acknowledged.
+            // Their state when they were acknowledged, escalated or copied.
             json.text("status", "firing");
         })
     });
@@ -357,6 +415,43 @@ impl RecordedHistory {
         events.collect()
     }
 
+    /// As [`acknowledgement_events`](Self::acknowledgement_events), for the pages by hand. A query
+    /// selects one by its alerts or their originals, and by the receiver that it was made for.
+    pub fn page_events(&self, query: &HistoryFilter) -> Vec<PageEvent> {
+        let period = query.since..=query.until.unwrap_or(Timestamp::MAX);
+        let (mut by_hash, mut last_changes) = (None, BTreeMap::new());
+        let events = self.details().filter_map(|(at, detail)| {
+            let Detail::Page(update) = detail else { return None };
+            let (mut update, change) = (update.clone(), update.change);
+            // Two writes of a record in one turn are both compared with its last version.
+            update.alerts.retain(|alert| last_changes.insert(alert.hash, change) != Some(change));
+            let is_kind = |kind: &String| kind == PageEvent::kind(change);
+            let is_wanted = change != PageChange::Known
+                && !update.alerts.is_empty()
+                && period.contains(&at)
+                && (query.kinds.is_empty() || query.kinds.iter().any(is_kind))
+                && query
+                    .receiver
+                    .as_ref()
+                    .is_none_or(|own| own.is_match(update.receiver.as_bytes()));
+            if !is_wanted {
+                return None;
+            }
+            let by_hash = by_hash.get_or_insert_with(|| self.selected_by_hash(query));
+            let index = |hash: u64| by_hash.get(&hash).copied();
+            let alerts = Vec::from_iter(update.alerts.iter().filter_map(|own| index(own.hash)));
+            let originals =
+                Vec::from_iter(update.alerts.iter().filter_map(|own| index(own.original?)));
+            let texts = [&update.text, &update.created_by, &update.receiver];
+            let is_selected = !alerts.is_empty()
+                || !originals.is_empty()
+                || !query.is_about_some()
+                    && texts.iter().any(|text| contains_words(text, &query.words));
+            is_selected.then_some(PageEvent { at, update, alerts, originals })
+        });
+        events.collect()
+    }
+
     /// As [`acknowledgement_events`](Self::acknowledgement_events), for the overrides. They are
     /// about no alert, so a query for some has none.
     pub(crate) fn override_events(&self, query: &HistoryFilter) -> Vec<OverrideEvent> {
@@ -392,8 +487,9 @@ impl RecordedHistory {
     /// As [`select`](Self::select), with the on-call events.
     pub fn select_any(&self, query: &HistoryFilter) -> Vec<AnyEvent> {
         let limit = query.skip.saturating_add(query.limit);
-        let mut others: Vec<_> =
-            self.acknowledgement_events(query).into_iter().map(AnyEvent::Acknowledgement).collect();
+        let mut others = Vec::from_iter(self.page_events(query).into_iter().map(AnyEvent::Page));
+        others
+            .extend(self.acknowledgement_events(query).into_iter().map(AnyEvent::Acknowledgement));
         others.extend(self.coverage_events(query).into_iter().map(AnyEvent::Coverage));
         others.extend(self.ignored_replies(query).into_iter().map(AnyEvent::IgnoredReply));
         others.extend(self.escalation_events(query).into_iter().map(AnyEvent::Escalation));
@@ -402,7 +498,12 @@ impl RecordedHistory {
         let mut others = others.into_iter().peekable();
         let mut all = Vec::new();
         for event in self.select(&HistoryFilter { skip: 0, limit, ..query.clone() }) {
-            let earlier = core::iter::from_fn(|| others.next_if(|it| it.time() < event.time()));
+            // A page raises and resolves its alerts at the same instant.
+            let is_earlier = |other: &AnyEvent| match other {
+                AnyEvent::Page(page) => page.at <= event.time(),
+                _ => other.time() < event.time(),
+            };
+            let earlier = core::iter::from_fn(|| others.next_if(is_earlier));
             all.extend(earlier);
             all.push(AnyEvent::Event(*event));
         }

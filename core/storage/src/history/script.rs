@@ -11,14 +11,19 @@ use core::time::Duration;
 pub use self::responses::Failure;
 
 use campana_base::time::{Stamp, Timestamp};
-use campana_model::{alert::Alert, nflog, on_call::record::Id};
+use campana_model::{
+    alert::Alert,
+    nflog,
+    on_call::{HandPage, hand_page::PageAlert, record::Id},
+};
 
 use self::responses::Responses;
 use super::{
     chain::Chain,
     coverage::GapCause,
-    detail::{AlertState, Detail, Post, Process, Redirected, Running, State},
+    detail::{AlertState, Detail, Post, Process, Redirected, Running, SinglePostHold, State},
     format::{Lifecycle, Resolution, TICK},
+    page_update::PageUpdate,
     read::{Event, EventKind, Record, RecordedHistory, Text},
     replay_input::{ReplayInput, Step, TimedStep, with_defaults_of},
 };
@@ -94,6 +99,10 @@ pub enum Action {
     Redirected(Vec<Redirected>),
     /// As [`Detail::Acknowledgement`], [`Detail::ManualEscalation`] or [`Detail::Override`].
     Record(Box<(nflog::Key, nflog::Entry)>),
+    /// A page by hand begins. Its alerts are posted like any other.
+    Page(Box<HandPage>),
+    /// As [`Detail::Hold`], with the alert.
+    Hold(Box<(Alert, SinglePostHold)>),
     /// As [`Detail::BeatGap`]. Only a comparison with other timeouts needs it.
     BeatGap(Box<(nflog::Key, Timestamp, Timestamp)>),
     /// A failure is over, so the notifications that it affects are retried.
@@ -425,12 +434,17 @@ impl<'a> Builder<'a> {
         // The wall clock may have been set back in between.
         self.clock_offset += (restart.wall.as_micros() - last.as_micros()).min(0);
         let wall = restart.wall;
-        // A crash may have lost the record of an acknowledgement or override, which the disk has.
+        // A crash may have lost the record of an acknowledgement, page or override, which the disk has.
         let mut acknowledgements = restart.saved.nflog.clone();
         acknowledgements.retain(|(key, _)| {
             matches!(
                 Id::decode(key),
-                Some(Id::Acknowledgement(_) | Id::Override(_) | Id::ManualEscalation(_))
+                Some(
+                    Id::Acknowledgement(_)
+                        | Id::Override(_)
+                        | Id::ManualEscalation(_)
+                        | Id::HandPage(_)
+                )
             )
         });
         self.push_now(wall, Action::Restart(Box::new(restart)));
@@ -455,10 +469,10 @@ impl<'a> Builder<'a> {
             }
             EventKind::Ends { alert: index, ended_at, how } => {
                 let end = Timestamp::from_micros(ended_at);
-                if let Some(posted_at) = &mut self.new_start {
-                    return *posted_at = end;
-                }
                 let began = self.began.take().unwrap_or(end);
+                if let Some(posted_at) = &mut self.new_start {
+                    return *posted_at = began;
+                }
                 let is_repeated = core::mem::take(&mut self.is_repeated);
                 match (self.firing.remove(&index), how) {
                     // It expired before a flush noticed that, even one at the same instant.
@@ -501,6 +515,27 @@ impl<'a> Builder<'a> {
         self.push(now, Duration::from_micros(event.late), action);
     }
 
+    /// Returns the record of a page that begins, with those of its alerts that history has.
+    fn page(&self, update: &PageUpdate) -> Option<HandPage> {
+        let indexes = update.alerts.iter().filter_map(|alert| self.by_hash.get(&alert.hash));
+        let alerts = Vec::from_iter(indexes.map(|index| {
+            let (labels, _) = &self.history.alerts[*index as usize];
+            PageAlert::of_labels(labels.clone())
+        }));
+        let mut page = HandPage {
+            id: update.id.clone(),
+            receiver: update.receiver.clone(),
+            created_by: update.created_by.clone(),
+            text: update.text.clone(),
+            created_at: update.created_at,
+            selection: 0,
+            alerts,
+        };
+        // The aliases of an excerpt have changed the order.
+        page.alerts.sort_by_key(|alert| alert.hash);
+        (update.change.is_beginning() && !page.alerts.is_empty()).then_some(page)
+    }
+
     fn detail(&mut self, now: Timestamp, detail: &Detail) {
         let action = match detail {
             Detail::Paused(us) => {
@@ -526,6 +561,15 @@ impl<'a> Builder<'a> {
             | Detail::Override(key, entry) => Action::Record((key.clone(), entry.clone()).into()),
             Detail::BeatGap(key, from, until) => {
                 Action::BeatGap((key.clone(), *from, *until).into())
+            }
+            Detail::Page(update) => {
+                let Some(page) = self.page(update) else { return };
+                Action::Page(Box::new(page))
+            }
+            Detail::Hold(hash, hold) => {
+                let index = self.by_hash.get(hash);
+                let Some(alert) = index.and_then(|index| self.firing.get(index)) else { return };
+                Action::Hold(Box::new((alert.clone(), *hold)))
             }
             Detail::Redirected(integrations) => Action::Redirected(integrations.clone()),
             Detail::Settled => Action::Settled,

@@ -21,7 +21,7 @@ use campana_storage::{
         StoredHistory, bundle, episode_json, files_until, gaps_json,
         on_call::{
             ACKNOWLEDGEMENT_KIND, AnyEvent, COVERAGE_KIND, ESCALATION_KIND, IGNORED_REPLY_KIND,
-            OVERRIDE_KIND,
+            OVERRIDE_KIND, PAGE_CHANGE_KIND, PAGE_KIND,
         },
     },
     persist::LazyFile,
@@ -269,6 +269,8 @@ impl HistoryQuery {
                 IGNORED_REPLY_KIND,
                 ESCALATION_KIND,
                 OVERRIDE_KIND,
+                PAGE_KIND,
+                PAGE_CHANGE_KIND,
             ],
         ]
         .concat();

@@ -513,6 +513,8 @@ fn steps(
     let manual = cx.view.manual_escalations(why.entry, since);
     steps.extend(manual.iter().rev().take(STEPS_MAX / 2).map(|it| timeline::escalated(it)));
     steps.extend(known);
+    steps
+        .extend(timeline::stored_pages(cx, why.entry, since).into_iter().rev().take(STEPS_MAX / 2));
     steps.sort_by_key(|step| (core::cmp::Reverse(step.at), step.class != "next"));
     steps
 }

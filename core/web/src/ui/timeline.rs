@@ -8,12 +8,13 @@ use core::ops::Range;
 use campana_base::time::Timestamp;
 use campana_labels::Labels;
 use campana_model::{
+    alert::Entry,
     on_call::{Acknowledgement, ManualEscalation},
     silence::Silence,
 };
 use campana_storage::history::{
-    EventKind, GapCause, HistoryFilter, MuteCause, NotificationRecord, RecordedHistory, Resolution,
-    on_call::ESCALATION_REASON,
+    EventKind, GapCause, HistoryFilter, MuteCause, NotificationRecord, PageChange, RecordedHistory,
+    Resolution, on_call::ESCALATION_REASON,
 };
 use maud::{Markup, html};
 
@@ -89,9 +90,53 @@ pub(super) fn escalated(it: &ManualEscalation) -> Step {
     Step::new(it.at, "ring", what, quoted(&it.comment))
 }
 
+/// Returns the step for a change of a page by hand, on the timeline of its own alert or, if
+/// `is_original`, on that of the alert which it has copied.
+fn page_changed(
+    at: Timestamp,
+    change: PageChange,
+    [receiver, author, text]: [&str; 3],
+    is_original: bool,
+) -> Step {
+    let (receiver, author) = (short(receiver, 60), short(author, 60));
+    if !change.is_beginning() {
+        let (_, how) = change.describe();
+        let class = if change == PageChange::Unanswered { "critical" } else { "" };
+        let step = Step::new(at, "info", format!("The page to {receiver}"), format!(" {how}"));
+        return Step { class, ..step };
+    }
+    let what = if is_original {
+        format!("Escalated to {receiver} by {author}")
+    } else {
+        format!("{author} paged {receiver}")
+    };
+    Step::new(at, "ring", what, quoted(text))
+}
+
+/// Returns the steps of the stored page that an alert belongs to, and of those that have copied it
+/// from a time on, oldest first.
+pub(super) fn stored_pages(cx: Context<'_>, entry: &Entry, since: Timestamp) -> Vec<Step> {
+    let (hash, mut steps) = (entry.nflog_hash, Vec::new());
+    for page in cx.view.hand_pages().iter() {
+        let texts = [&*page.receiver, &*page.created_by, &*page.text];
+        for alert in &page.alerts {
+            let is_original = alert
+                .original
+                .is_some_and(|original| original.hash == hash && original.fired_at >= since);
+            if is_original || alert.hash == hash {
+                let step = |at, change| page_changed(at, change, texts, is_original);
+                steps.push(step(page.created_at, PageChange::Created));
+                steps.extend(alert.end().map(|end| step(end.at, PageChange::from(&end.cause))));
+            }
+        }
+    }
+    steps.sort_by_key(|step| step.at);
+    steps
+}
+
 impl Records<'_> {
-    /// Returns the steps, oldest first, without the creation and the expiry of acknowledgements and
-    /// manual escalations. The page of a current alert has those from memory.
+    /// Returns the steps, oldest first, without the creation and the expiry of acknowledgements,
+    /// manual escalations and pages by hand. The page of a current alert has those from memory.
     pub(super) fn steps(&self) -> Vec<Step> {
         let (history, all) = (self.history, HistoryFilter::default());
         let mut steps = self.events();
@@ -116,6 +161,14 @@ impl Records<'_> {
         let events = history.escalation_events(&all);
         let own = events.iter().filter(|it| self.is_its(it.at, &it.alerts));
         steps.extend(own.map(|it| escalated(&it.escalation)));
+        for event in history.page_events(&all) {
+            let (update, is_original) = (&event.update, self.is_its(event.at, &event.originals));
+            // A peer's page is recorded before its alert, and so before the period.
+            if is_original || event.alerts.iter().any(|alert| self.is_it(*alert)) {
+                let texts = [&*update.receiver, &*update.created_by, &*update.text];
+                steps.push(page_changed(event.at, update.change, texts, is_original));
+            }
+        }
         for it in history.acknowledgement_events(&all) {
             let own = &it.acknowledgement;
             steps.extend(self.is_its(it.at, &it.alerts).then(|| match it.is_expiry {

@@ -13,9 +13,9 @@ use campana_model::{
 };
 use campana_storage::history::{
     Event, EventKind, Gap, GapCause, HISTORY_WAIT, HistoryFilter, Lifecycle, MuteCause, MuteSource,
-    NotificationRecord, RecordedHistory, Resolution,
+    NotificationRecord, PageUpdate, RecordedHistory, Resolution,
     audit::{AuditRecord, Outcome},
-    on_call::{AcknowledgementEvent, AnyEvent},
+    on_call::{AcknowledgementEvent, AnyEvent, PageEvent},
 };
 
 use super::{Entry, Mutes};
@@ -182,6 +182,7 @@ impl Timeline<'_> {
                 let to = receiver.as_ref().map(|name| format!(" to {name}")).unwrap_or_default();
                 ("escalated", format!("{}{to} {}", alerts.join("; "), byline(created_by, comment)))
             }
+            AnyEvent::Page(event) => ("page", self.page(event)),
             AnyEvent::Override(event) => {
                 let Override { person, schedule, starts_at, ends_at, created_by, .. } =
                     &*event.record;
@@ -194,6 +195,22 @@ impl Timeline<'_> {
                 };
                 ("override", text)
             }
+        }
+    }
+
+    fn page(&self, event: &PageEvent) -> String {
+        let PageUpdate { id, receiver, created_by, text, change, .. } = &event.update;
+        let originals = Vec::from_iter(event.originals.iter().map(|alert| self.alert(*alert)));
+        let subject = if originals.is_empty() {
+            String::new()
+        } else {
+            format!(" for {}", originals.join("; "))
+        };
+        let ((_, how), byline) = (change.describe(), byline(created_by, text));
+        if change.is_beginning() {
+            format!("{how}: to {receiver}{subject} {byline} (page {id})")
+        } else {
+            format!("{how} (page {id} to {receiver}{subject}, created {byline})")
         }
     }
 

@@ -18,6 +18,7 @@ use campana_core::{
     time::{Instant, Now, Stamp, Timestamp},
 };
 use campana_model::{alert::AlertBatch, silence::Draft};
+use campana_snapshot::View;
 use campana_storage::{
     history::{RecordedHistory, file_name, identify_file},
     persist::Saved,
@@ -98,6 +99,22 @@ impl Recording {
         batch.push_labels(&Labels::from_pairs(labels.iter().copied()), &annotations, LINK, times);
         self.run.input(Input::request(CallId(1), Request::PostAlerts(batch)));
         self
+    }
+
+    /// Posts an alert without an end.
+    pub(super) fn post_once(&mut self, labels: &[(&str, &str)]) -> &mut Self {
+        let (mut batch, labels) = (AlertBatch::new(), Labels::from_pairs(labels.iter().copied()));
+        batch.push_labels(&labels, &Labels::empty(), "", (None, None));
+        self.request(Request::PostAlerts(batch))
+    }
+
+    pub(super) fn request(&mut self, request: Request) -> &mut Self {
+        self.run.input(Input::request(CallId(1), request));
+        self
+    }
+
+    pub(super) fn view(&self) -> Arc<View> {
+        self.run.engine.view()
     }
 
     /// Creates a silence for an hour.

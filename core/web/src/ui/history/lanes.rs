@@ -14,8 +14,8 @@ use campana_integrations::integration::pagers;
 use campana_labels::Labels;
 use campana_snapshot::noise::Report;
 use campana_storage::history::{
-    Episode, EventKind, HistoryFilter, NotificationRecord, RecordedHistory,
-    on_call::{AcknowledgementEvent, ESCALATION_REASON},
+    Episode, EventKind, HistoryFilter, NotificationRecord, PageChange, RecordedHistory,
+    on_call::{AcknowledgementEvent, ESCALATION_REASON, PageEvent},
 };
 
 use crate::ui::{
@@ -74,7 +74,7 @@ pub(super) struct Lane<'a> {
     pub(super) notifications: Vec<LaneNotification<'a>>,
 }
 
-/// An escalation step, or the start or end of an acknowledgement.
+/// An escalation step, a page by hand, or the start or end of an acknowledgement.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct OnCallEvent {
     at: Micros,
@@ -124,6 +124,7 @@ pub(super) struct Selection<'a> {
     /// The notifications of the period, delivered or not, with their times.
     notifications: Vec<(Micros, &'a NotificationRecord)>,
     acknowledgements: Vec<AcknowledgementEvent>,
+    pages: Vec<PageEvent>,
     is_filtered: bool,
 }
 
@@ -187,6 +188,7 @@ impl<'a> Selection<'a> {
             episodes,
             notifications,
             acknowledgements,
+            pages: history.page_events(history_filter),
             is_filtered,
         }
     }
@@ -276,18 +278,34 @@ impl<'a> Selection<'a> {
                 lane.notifications.push(LaneNotification { at, receiver, is_delivered });
             }
         }
+        let mut add = |at: Timestamp, text: &str, all: &[AlertIndex]| {
+            let rows = BTreeSet::from_iter(all.iter().copied().filter_map(row_of));
+            for &row in rows.range(..HISTORY_LANES_MAX) {
+                let (at, alerts) = (at.as_micros(), count_in(row, &mut all.iter().copied()));
+                lanes[row].on_call.push(OnCallEvent { at, text: text.into(), alerts });
+            }
+        };
+        for PageEvent { at, update, alerts, originals } in &self.pages {
+            let (receiver, author) = (short(&update.receiver, 40), short(&update.created_by, 40));
+            match update.change {
+                PageChange::Created => {
+                    add(*at, &format!("{author} paged {receiver}"), alerts);
+                    add(*at, &format!("escalated to {receiver} by {author}"), originals);
+                }
+                PageChange::Unanswered => {
+                    let text = format!("nobody answered the page to {receiver}, which ended");
+                    add(*at, &text, &[&alerts[..], originals].concat());
+                }
+                _ => {}
+            }
+        }
         for event in &self.acknowledgements {
             let author = short(&event.acknowledgement.created_by, 40);
             let text = match event.is_expiry {
                 true => format!("acknowledgement of {author} ended"),
                 false => format!("acknowledged by {author}"),
             };
-            let rows = BTreeSet::from_iter(event.alerts.iter().copied().filter_map(row_of));
-            for &row in rows.range(..HISTORY_LANES_MAX) {
-                let (at, alerts) =
-                    (event.at.as_micros(), count_in(row, &mut event.alerts.iter().copied()));
-                lanes[row].on_call.push(OnCallEvent { at, text: text.clone(), alerts });
-            }
+            add(event.at, &text, &event.alerts);
         }
         for lane in &mut lanes {
             lane.on_call.sort();

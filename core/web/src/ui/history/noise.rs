@@ -5,6 +5,7 @@ use core::time::Duration;
 
 use campana_base::time::rfc3339::utc_millis;
 use campana_config::access::Permission;
+use campana_model::{on_call::hand_page::PAGE_ALERT_NAME, page_label::PAGE_LABEL};
 use campana_snapshot::noise::{Report, Row, people::PersonRow};
 use maud::{Markup, html};
 
@@ -85,7 +86,12 @@ fn line(cx: Context<'_>, report: &Report, row: &Row) -> Markup {
     let (since, until) = report.period;
     let (from, to) =
         (datetime_local(cx, since), datetime_local(cx, until + Duration::from_secs(60)));
-    let filter = equals("alertname", name);
+    // The copies in pages count under that name, and keep their own.
+    let filter = if name == PAGE_ALERT_NAME {
+        format!("{PAGE_LABEL}!=\"\"")
+    } else {
+        equals("alertname", name)
+    };
     html! {
         tr {
             th scope="row" {

@@ -13,7 +13,7 @@ use campana_core::{
 use campana_sim::workload::{Faults, Workload};
 use campana_sim_world::{Fleet, HostSpec, SimRng};
 use campana_storage::history::{
-    HistoryFilter, RecordedHistory, bundle, on_call::ESCALATION_REASON,
+    HistoryFilter, PageChange, RecordedHistory, bundle, on_call::ESCALATION_REASON,
 };
 use serde_json::{Value, json};
 
@@ -135,6 +135,46 @@ fn the_api_and_the_page_show_steps_and_the_acknowledgements_of_peers() {
     for text in ["acknowledged by &lt;b&gt;on-call at", "escalated to phone at"] {
         assert!(page.contains(text), "{text}");
     }
+}
+
+#[test]
+fn a_member_records_the_pages_of_peers_but_no_old_ones_after_a_lost_disk() {
+    let spec = HostSpec { keeps_history: true, ..HostSpec::new(CONFIG) };
+    let mut fleet = Fleet::unsettled(1, 2, |_| spec.clone()).expect("it starts");
+    fleet.run(60.0);
+    let post = |fleet: &mut Fleet, name: &str, end: &str| {
+        let alert = json!([{"labels": {"alertname": name}, "endsAt": end}]).to_string();
+        (0..2).for_each(|member| _ = request(fleet, member, "POST", "/api/v2/alerts", &alert));
+        fleet.run(30.0);
+    };
+    for name in ["B", "C"] {
+        post(&mut fleet, name, "2100-01-01T00:00:00Z");
+        let matchers = json!([{"name": "alertname", "value": name, "isRegex": false}]);
+        let body = json!({"matchers": matchers, "createdBy": "ann", "receiver": "phone"});
+        request(&mut fleet, 0, "POST", "/api/v2/escalations", &body.to_string());
+    }
+    let resolve = |fleet: &mut Fleet, name: &str| {
+        fleet.run(10.0);
+        let end = fleet.stamp(fleet.world.now(), 0.0);
+        post(fleet, name, &end);
+        fleet.run(400.0);
+    };
+    let changes = |fleet: &mut Fleet| {
+        let (history, _) = history_of(fleet, 1);
+        Vec::from_iter(history.page_events(&everything()).iter().map(|event| event.update.change))
+    };
+    resolve(&mut fleet, "B");
+    let (created, ended) = (PageChange::Created, PageChange::OriginalResolved);
+    assert_eq!(changes(&mut fleet), [created, created, ended]);
+
+    let host = fleet.host(1);
+    fleet.world.stop(host).expect("it stops");
+    fleet.world.replace_disk(host);
+    fleet.world.start(host).expect("it starts");
+    fleet.run(120.0);
+    assert_eq!(changes(&mut fleet), []);
+    resolve(&mut fleet, "C");
+    assert_eq!(changes(&mut fleet), [ended]);
 }
 
 #[test]
