@@ -2,21 +2,22 @@
 //! virtual time in a fork of the node, with receivers that accept everything.
 
 use alloc::{boxed::Box, collections::BTreeSet, string::ToString as _, sync::Arc, vec::Vec};
-use core::time::Duration;
+use core::{cmp::Reverse, time::Duration};
 
 use campana_base::{
     cow_slab::Slab,
     event::Event,
     id::{AlertId, CallId, GroupId},
-    time::{Now, Stamp, Timestamp},
+    time::{Now, Stamp, Timestamp, earliest},
 };
 use campana_config::settings::Settings;
 use campana_model::{
-    alert::{Alert, AlertBatch},
+    alert::{Alert, AlertBatch, Entry},
     decision_log::IntegrationId,
     group::Group,
     nflog::KeyKind,
     on_call::hand_page::{Answer, UNANSWERED_MAX},
+    page_label::is_page,
     silence::{self, Draft},
 };
 use campana_snapshot::{
@@ -120,18 +121,23 @@ fn alert(view: &View, id: AlertId) -> Forecast {
     let (subject, now) = (Subject::new(view, &BTreeSet::from([id])), view.at.wall);
     let end = now + FORECAST_HORIZON;
     let stays = subject.run(None, end, FORECAST_ITEMS_MAX);
-    let ends_at = Stamp::utc(now.min(entry.alert.ends_at.at));
-    // An alert that was posted with an end only also starts at that time.
-    let starts_at = Stamp::utc(ends_at.at.min(entry.alert.starts_at.at));
-    let resolve =
-        Request::PostAlerts(AlertBatch::of(&entry.alert, (Some(starts_at), Some(ends_at))));
+    let resolve = resolution(&entry.alert, now.min(entry.alert.ends_at.at));
     let ends = subject.run(Some(resolve), end, FORECAST_ITEMS_MAX);
     let until = stays.until.min(ends.until);
     Forecast { alerts: 1, until, first: stays.before(until), second: ends.before(until) }
 }
 
+/// Returns the post that resolves an alert `at` a time.
+fn resolution(alert: &Alert, at: Timestamp) -> Request {
+    // An alert that was posted with an end only also starts at that time.
+    let starts_at = Stamp::utc(at.min(alert.starts_at.at));
+    Request::PostAlerts(AlertBatch::of(alert, (Some(starts_at), Some(Stamp::utc(at)))))
+}
+
 fn silence(view: &View, draft: &Draft) -> Forecast {
-    let matches = |alert: &Alert| draft.matcher_sets.iter().any(|set| set.matches(&alert.labels));
+    let matches = |alert: &Alert| {
+        draft.matcher_sets.iter().any(|set| set.matches(&alert.labels)) && !is_page(&alert.labels)
+    };
     // A resolved alert may have a notification to come, too.
     let matched: Vec<_> = view.alerts.iter().filter(|(_, entry)| matches(&entry.alert)).collect();
     let alerts = matched.iter().filter(|(_, entry)| !entry.alert.is_resolved(view.at.wall)).count();
@@ -217,7 +223,10 @@ impl<'a> Subject<'a> {
             return Outcome { sent, until: start.wall };
         }
         let mut run = Run::of(start, self.fork(), Metered::default());
+        let mut page_ends = self.page_ends();
         if let Some(call) = call {
+            // If the subject belongs to a page, the call resolves it.
+            page_ends.retain(|(_, entry)| !self.hashes.contains(&entry.nflog_hash));
             run.input(Input::request(CallId(1), call));
         }
         for (id, group) in (0..).zip(&self.groups).filter(|(_, it)| it.flight.is_some()) {
@@ -235,7 +244,8 @@ impl<'a> Subject<'a> {
                 self.is_in(&run.engine, it, is_last)
             });
             sent.extend(own.collect::<Vec<_>>().into_iter().rev().cloned());
-            let Some(next) = run.next() else { break };
+            let page_end = page_ends.last().map(|(at, _)| start.instant + at.since(start.wall));
+            let Some(next) = earliest(run.next(), page_end) else { break };
             let at = start.wall + next.since(start.instant);
             if at >= end {
                 break;
@@ -245,13 +255,29 @@ impl<'a> Subject<'a> {
             }
             stops -= 1;
             run.play_until(next);
+            while let Some((_, entry)) = page_ends.pop_if(|(ends_at, _)| *ends_at <= at) {
+                run.input(Input::request(CallId(1), resolution(&entry.alert, at)));
+            }
         }
         Outcome { sent, until: end }
     }
 
+    /// Returns the firing alerts of pages by hand with their ends, the latest first. A fork does not
+    /// resolve them by itself.
+    fn page_ends(&self) -> Vec<(Timestamp, &'a Entry)> {
+        let view = self.view;
+        let members = self.groups.iter().flat_map(|group| group.members.iter());
+        let entries = members.filter_map(|id| view.alerts.get(id.0));
+        let firing = entries.filter(|entry| !entry.alert.is_resolved(view.at.wall));
+        let mut ends = Vec::from_iter(
+            firing.filter_map(|entry| Some((page_end(view, entry.nflog_hash)?, entry))),
+        );
+        ends.sort_by_key(|(at, _)| Reverse(*at));
+        ends
+    }
+
     /// Returns a node with the groups of the subject only. Their alerts, and those that inhibit
-    /// them, keep firing as if their senders renewed them. The alerts of pages by hand fire until
-    /// their time is up.
+    /// them, keep firing as if their senders renewed them.
     fn fork(&self) -> Engine {
         let (view, now) = (self.view, self.view.at.wall);
         let mut alerts = Slab::from(&view.alerts);
@@ -259,8 +285,8 @@ impl<'a> Subject<'a> {
             // A restored alert past its own end has no sender any more.
             let entry = alerts.get_mut(id.0).filter(|it| !it.alert.is_resolved(now));
             if let Some(entry) = entry.filter(|it| !it.is_stale(now)) {
-                let end = page_end(view, entry.nflog_hash).unwrap_or(now + FOREVER);
-                (entry.alert.ends_at, entry.restored) = (Stamp::utc(end), Default::default());
+                (entry.alert.ends_at, entry.restored) =
+                    (Stamp::utc(now + FOREVER), Default::default());
             }
         };
         let (mut first, mut second) = (Scratch::default(), Scratch::default());
