@@ -262,8 +262,8 @@ impl<'a> Subject<'a> {
         Outcome { sent, until: end }
     }
 
-    /// Returns the firing alerts of pages by hand with their ends, the latest first. A fork does not
-    /// resolve them by itself.
+    /// Returns the firing alerts of pages by hand with their ends, the latest first. A fork does
+    /// not resolve them by itself.
     fn page_ends(&self) -> Vec<(Timestamp, &'a Entry)> {
         let view = self.view;
         let members = self.groups.iter().flat_map(|group| group.members.iter());

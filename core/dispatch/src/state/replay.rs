@@ -43,7 +43,7 @@ impl State {
         }
         let is_renewed =
             |state: &&AlertState| state.ends_at > now.wall && state.restored == Restored::default();
-        // A renewed alert has no end in a replay, which must not look like the hold of a single post.
+        // A renewed alert has no end in a replay, which must not look like a hold.
         let is_held = |state: &&AlertState| {
             state.timeout && state.ends_at > state.updated_at + config.resolve_timeout
         };

@@ -61,8 +61,8 @@ pub enum Detail {
     Extended(Vec<AlertState>, bool),
     /// A firing alert was posted again, and that had an effect beyond its renewal.
     Posted(Post),
-    /// The start of the resolved alert that follows or, after [`NewStart`](Self::NewStart), its last
-    /// post if it has fired for longer.
+    /// The start of the resolved alert that follows or, after [`NewStart`](Self::NewStart), its
+    /// last post if it has fired for longer.
     Began(Timestamp),
     /// The post of the resolved alert that follows only changed its times.
     Repeated,

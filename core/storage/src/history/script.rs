@@ -434,7 +434,7 @@ impl<'a> Builder<'a> {
         // The wall clock may have been set back in between.
         self.clock_offset += (restart.wall.as_micros() - last.as_micros()).min(0);
         let wall = restart.wall;
-        // A crash may have lost the record of an acknowledgement, page or override, which the disk has.
+        // A crash may have lost an acknowledgement, page or override, which the disk has.
         let mut acknowledgements = restart.saved.nflog.clone();
         acknowledgements.retain(|(key, _)| {
             matches!(

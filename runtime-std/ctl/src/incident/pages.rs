@@ -42,7 +42,7 @@ pub(super) struct Pages {
 }
 
 impl Pages {
-    /// Finds the pages that were made in a period, and were open at the start of the query or later.
+    /// Finds the pages that were made in a period, and had not ended when the query begins.
     pub(super) fn new(
         history: &RecordedHistory,
         query: &HistoryFilter,
