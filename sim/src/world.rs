@@ -290,7 +290,10 @@ impl World {
         let reply = host.replies.remove(call)?;
         match &reply {
             Ok(engine::Response::SilenceStored(id)) => host.confirm(id),
-            Ok(engine::Response::Acknowledged(id)) => host.confirm(&(**id).into()),
+            Ok(
+                engine::Response::Acknowledged(id)
+                | engine::Response::AcknowledgedWithoutPages { id, .. },
+            ) => host.confirm(&(**id).into()),
             Ok(engine::Response::SilencesImported(all)) => {
                 all.iter().flatten().for_each(|it| host.confirmed.silence(it))
             }

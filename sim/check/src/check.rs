@@ -25,9 +25,10 @@ mod memory;
 mod muting;
 mod old_pages;
 mod operation;
+mod pages;
 mod receipts;
+mod replacement;
 mod resolution;
-mod responder;
 mod withdrawal;
 
 pub use self::{
@@ -36,7 +37,7 @@ pub use self::{
 };
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 22] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 23] = [
     answers::check,
     calls::check,
     comparison::check,
@@ -55,9 +56,10 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 22] = [
     memory::check,
     muting::check,
     old_pages::check,
+    pages::check,
     receipts::check,
+    replacement::check,
     resolution::check,
-    responder::check,
     withdrawal::check,
 ];
 

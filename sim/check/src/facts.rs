@@ -9,6 +9,8 @@ mod duty;
 mod firing;
 mod heartbeat;
 mod muted;
+mod pages;
+mod replacement;
 mod single_post;
 
 use std::collections::BTreeMap;
@@ -17,6 +19,7 @@ pub(crate) use self::{
     cluster::Cluster,
     duty::Duty,
     firing::{Firing, Update},
+    pages::PageAlert,
 };
 use crate::{
     rules,
@@ -59,6 +62,8 @@ pub(crate) struct Facts<'a> {
     pub(crate) cluster: Cluster<'a>,
     /// By alert and member.
     pub(crate) states: Vec<Vec<State>>,
+    /// When each alert may take over the timer of another.
+    takeovers: Vec<Times>,
     /// When each person is selected at each level, by member.
     shifts: Vec<Vec<[Bounds; 2]>>,
     /// The times of the flushes by member and group key.
@@ -78,6 +83,7 @@ impl<'a> Facts<'a> {
             settings,
             cluster,
             states: Vec::new(),
+            takeovers: Vec::new(),
             shifts: Vec::new(),
             flushes: BTreeMap::new(),
             by_group: BTreeMap::new(),
@@ -90,8 +96,9 @@ impl<'a> Facts<'a> {
         }
         facts.shifts = duty::shifts(&facts);
         let mut firing = firing::of_all(&facts.cluster);
+        facts.takeovers = replacement::takeovers(&facts.cluster, &firing);
         for (alert, firings) in firing.iter_mut().enumerate() {
-            single_post::hold(&facts.cluster, alert, firings);
+            single_post::hold(&facts.cluster, alert, &facts.takeovers[alert], firings);
         }
         if let Some(alert) = schedule.alerts.iter().position(|it| it.group == Alert::HEARTBEAT) {
             firing[alert] = heartbeat::missing(&facts.cluster);
@@ -149,8 +156,7 @@ impl<'a> Facts<'a> {
     /// Returns the periods of a member's logged flushes of the group that leads an alert to a
     /// webhook. Twin routes share a key, so both count.
     pub(crate) fn flushes(&self, webhook: usize, alert: usize, member: usize) -> Vec<Span> {
-        let (label, rota) =
-            (self.schedule.alerts[alert].label(), self.schedule.is_in_rota(self.role(webhook)));
+        let (label, rota) = (self.schedule.alerts[alert].label(), self.role(webhook).is_in_rota());
         let (name, instance) = label.split_once('/').expect("a label has two parts");
         let endings = [format!("=\"{name}\"}}"), format!("=\"{name}\", instance=\"{instance}\"}}")];
         let is_own =
@@ -278,14 +284,14 @@ impl<'a> Facts<'a> {
         self.cluster.with_config(member, |it| match it.layout {
             Layout::WrongAddress if webhook == 0 => false,
             _ if it.lacks_step && self.role(webhook) == Role::Step(1) => false,
-            _ if self.role(webhook).is_in_rota() || self.role(webhook) == Role::Responder => true,
+            _ if self.role(webhook).is_in_rota() => true,
             layout => (layout == Layout::Elsewhere) == (self.role(webhook) == Role::Other),
         })
     }
 
     /// Returns when a reload gives a webhook's alerts other groups or receivers.
     pub(crate) fn regrouping(&self, webhook: usize) -> Times {
-        let is_affected = !self.schedule.is_in_rota(self.role(webhook));
+        let is_affected = !self.role(webhook).is_in_rota();
         if is_affected { self.cluster.regrouping.clone() } else { Times::default() }
     }
 

@@ -4,8 +4,8 @@ mod alerts;
 mod faults;
 mod flushes;
 mod grid;
+mod pages;
 mod random;
-mod responder;
 mod side_paths;
 pub mod workload;
 
@@ -22,7 +22,7 @@ pub enum Profile {
     Swarm,
     /// Short alerts, storms, failing webhooks and fallback receivers.
     Delivery,
-    /// Escalations, acknowledgements, heartbeats, and a receiver that is paged by hand.
+    /// Escalations, acknowledgements, heartbeats, and pages by hand.
     OnCall,
     /// Short runs with events just before, during or after a flush.
     Flushes,
@@ -99,7 +99,11 @@ pub fn generate_within(profile: Profile, seed: u64, bounds: &Bounds) -> Schedule
         return schedule;
     }
     let schedule = side_paths::add(schedule, bounds, rota, hours);
-    if profile == Profile::OnCall { responder::add(schedule) } else { schedule }
+    if profile == Profile::OnCall {
+        pages::add(side_paths::add_timers(schedule, bounds))
+    } else {
+        schedule
+    }
 }
 
 /// Returns a schedule without events for a cluster with default settings on a local network.

@@ -1,6 +1,7 @@
 //! The player: runs a [`Schedule`] against simulated campana members.
 
 mod attempts;
+mod pages;
 mod replies;
 mod requests;
 
@@ -8,13 +9,14 @@ use std::time::Duration;
 
 use campana_base::event::{Event as LogEvent, Level};
 use campana_config::join_extensions;
+use campana_core::label::Labels;
 use campana_sim_world::{Behaviour, Clock, Fault, Fleet, HostId, HostSpec, Link, START};
 
 use self::requests::Requests;
 use crate::{
     defaults::default_settings,
     run::{Flush, LoggedError, Run},
-    schedule::{Config, Cut, Event, Outage, OutageKind, Responder, Schedule, Settings},
+    schedule::{Alert, Config, Cut, Event, Outage, OutageKind, Responder, Schedule, Settings},
 };
 
 /// How many seconds after the end of a run the members must agree.
@@ -57,6 +59,8 @@ pub fn play_on_fleet(schedule: &Schedule, traces: bool) -> Result<(Run<'_>, Flee
         silences: requests.silences,
         acknowledgements: requests.acknowledgements,
         escalations: requests.escalations,
+        pages: requests.pages.into_iter().map(|client| client.receipt).collect(),
+        page_attempts: pages::attempts(fleet.world.receivers(), schedule),
         replies: replies::logged(&fleet, schedule),
         notices: attempts::notices(fleet.world.receivers()),
         substitute: requests.substitute,
@@ -66,6 +70,12 @@ pub fn play_on_fleet(schedule: &Schedule, traces: bool) -> Result<(Run<'_>, Flee
         digest: fleet.world.trace().digest(),
     };
     Ok((run, fleet))
+}
+
+/// Returns the alert of a schedule that has a fingerprint.
+fn alert_of(schedule: &Schedule, fingerprint: &str) -> Option<usize> {
+    let own = |alert: &Alert| Labels::from_pairs(alert.all_labels()).fingerprint().to_string();
+    schedule.alerts.iter().position(|alert| own(alert) == fingerprint)
 }
 
 fn seconds(seconds: f64) -> Duration {
@@ -135,6 +145,9 @@ fn start(schedule: &Schedule, traces: bool) -> Result<Fleet, String> {
     world.receivers_mut().set_behaviour("nobody", Behaviour::Refuses);
     for (index, webhook) in schedule.webhooks.iter().enumerate() {
         world.receivers_mut().script(url(schedule, index), Responder::new(webhook.clone()));
+    }
+    for (recipient, webhook) in schedule.paging.iter().flat_map(|paging| &paging.webhooks) {
+        world.receivers_mut().script(recipient.url(), Responder::new(webhook.clone()));
     }
     Ok(fleet)
 }

@@ -59,6 +59,9 @@ pub const HEARTBEAT_GRACE_MAX: f64 = 180.0;
 /// Posts without an end count as one if they are within this time.
 pub const SAME_POST_WITHIN: f64 = 10.0;
 
+/// How long a single post stays firing after its last step.
+pub const LINGER_TIME: f64 = 3600.0;
+
 /// How long a routine resend stays unwritten.
 pub const RESEND_WRITE_DELAY: f64 = 60.0;
 

@@ -4,7 +4,7 @@ mod timeline;
 
 use std::sync::Arc;
 
-use crate::schedule::{Attempt, Role, Schedule};
+use crate::schedule::{Attempt, PageRequest, Recipient, Response, Role, Schedule};
 
 /// A schedule and everything that the webhooks, the clients and the logs saw of it.
 #[derive(Clone, Debug)]
@@ -21,6 +21,10 @@ pub struct Run<'a> {
     pub acknowledgements: Vec<Receipt>,
     /// The result of each manual escalation of the schedule.
     pub escalations: Vec<EscalationReceipt>,
+    /// The results of the requests about each page by hand.
+    pub pages: Vec<PageReceipt>,
+    /// The alerts of the requests that have a page or go to a recipient of pages, in order.
+    pub page_attempts: Vec<PageAttempt>,
     /// The replies that the members have logged.
     pub replies: Vec<Reply>,
     /// The time and the webhook of each SMS that is the notice of an acknowledgement.
@@ -58,6 +62,42 @@ pub struct EscalationReceipt {
     /// The steps that a response with status 200 lists: the index of an alert, if the schedule has
     /// it, and a receiver.
     pub steps: Vec<(Option<usize>, String)>,
+}
+
+/// The responses to the requests about a page by hand.
+#[derive(Clone, Debug, Default)]
+pub struct PageReceipt {
+    /// Those to its creation and, as its expiry, to its resolution.
+    pub page: Receipt,
+    /// Those to its answer and to the take-back.
+    pub answer: Receipt,
+    /// The alerts that the response lists as copied.
+    pub originals: Vec<usize>,
+    /// The requests that were refused.
+    pub refused: Vec<PageRequest>,
+}
+
+/// One alert in a request that has a page or goes to a recipient of pages.
+#[derive(Clone, Debug)]
+pub struct PageAttempt {
+    /// When the request arrived or the connection was refused.
+    pub at: f64,
+    /// The sender.
+    pub member: usize,
+    /// The recipient; `None` for any other receiver.
+    pub recipient: Option<Recipient>,
+    /// The index of the alert's page, if it has one.
+    pub page: Option<usize>,
+    /// The alert that it is a copy of, if any.
+    pub original: Option<usize>,
+    /// Whether it is sent as firing.
+    pub fires: bool,
+    /// Whether the request may be about something else: a resolution or another page.
+    pub is_listed: bool,
+    /// The webhook's response.
+    pub response: Response,
+    /// Whether the sender still waited when the response arrived.
+    pub is_answered: bool,
 }
 
 /// A flush of a group.

@@ -8,6 +8,7 @@ mod actions;
 mod attempt;
 mod config;
 mod faults;
+mod paging;
 mod posts;
 mod rota;
 mod times;
@@ -24,6 +25,7 @@ pub use self::{
     attempt::Attempt,
     config::{Config, Layout, Settings},
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
+    paging::{Page, PageRequest, Paging, Recipient},
     posts::{Ending, Sender},
     rota::Rota,
     times::Times,
@@ -61,6 +63,8 @@ pub struct Schedule {
     pub withdrawals: Vec<f64>,
     /// The manual escalations.
     pub escalations: Vec<Escalation>,
+    /// The pages by hand, and their receiver.
+    pub paging: Option<Paging>,
     /// The periods in which the polls for receipts and replies fail.
     pub poll_faults: Vec<Span>,
     /// An on-call schedule.
@@ -110,6 +114,17 @@ pub enum Event<'a> {
     Withdraw,
     /// The manual escalation with this index is requested.
     Escalate(usize, &'a Escalation),
+    /// A member gets a request about the page with this index.
+    Page {
+        /// The index.
+        index: usize,
+        /// The page.
+        page: &'a Page,
+        /// The request.
+        request: PageRequest,
+        /// The member.
+        member: usize,
+    },
     /// A beat arrives.
     Beat(&'a Beat),
     /// A partition begins or ends, or the links recover.
@@ -158,6 +173,11 @@ impl Schedule {
         }
         for (index, it) in self.escalations.iter().enumerate() {
             request(it.member, it.at, Event::Escalate(index, it));
+        }
+        for (index, page) in self.paging.iter().flat_map(|paging| &paging.pages).enumerate() {
+            for (kind, member, at) in page.requests() {
+                request(member, at, Event::Page { index, page, request: kind, member });
+            }
         }
         events.retain(|(at, _)| *at <= self.end);
         events.sort_by(|a, b| a.0.total_cmp(&b.0));

@@ -5,7 +5,7 @@ use crate::schedule::{Role, Schedule, Webhook};
 /// Removes the item with an index from a schedule. Returns `None` if there is no such item.
 type Removal = fn(&mut Schedule, usize) -> Option<()>;
 
-const REMOVALS: [Removal; 16] = [
+const REMOVALS: [Removal; 17] = [
     |it, index| {
         let mut rules: Vec<usize> = it.posts.iter().map(|post| post.alerts[0].0).collect();
         rules.sort_unstable_by(|a, b| b.cmp(a));
@@ -22,9 +22,7 @@ const REMOVALS: [Removal; 16] = [
             return Some(());
         }
         it.webhooks.remove(index + 1);
-        if role == Role::Responder {
-            it.escalations.retain(|request| !request.names_receiver);
-        }
+
         if it.webhooks_of(Role::Step(0)).next().is_none() {
             it.webhooks.retain(|it| !matches!(it.role, Role::Step(_) | Role::StepFallback));
         }
@@ -39,13 +37,15 @@ const REMOVALS: [Removal; 16] = [
     |it, index| remove(&mut it.acknowledgements, index),
     |it, index| remove(&mut it.withdrawals, index),
     |it, index| remove(&mut it.escalations, index),
+    |schedule, index| remove(&mut schedule.paging.as_mut()?.pages, index),
     |it, index| remove(&mut it.clock_steps, index),
     |it, index| remove(&mut it.full_disks, index),
     |it, index| remove(&mut it.flags, index),
     |it, index| remove_nested(it, index, |it| &mut it.faults),
 ];
 
-const SIMPLIFICATIONS: [fn(&mut Schedule); 13] = [
+const SIMPLIFICATIONS: [fn(&mut Schedule); 14] = [
+    |schedule| schedule.paging = None,
     |schedule| schedule.rota.iter_mut().for_each(|rota| rota.absences.clear()),
     |it| it.rota.iter_mut().for_each(|it| it.substitute = None),
     |it| it.rota.iter_mut().for_each(|it| (it.repeat, it.is_per_group) = (None, false)),

@@ -104,8 +104,6 @@ pub enum Role {
     PersonFallback(usize),
     /// The fallback of the rota's `on_call` receiver for a level.
     LevelFallback(usize),
-    /// A receiver that only manual escalations name.
-    Responder,
 }
 
 /// A period in which a webhook responds differently.

@@ -204,7 +204,7 @@ impl<'a> Path<'a> {
             (Allowance::Muted, state.muted.may.overlaps(waiting)),
             (
                 Allowance::Acknowledged,
-                (role.has_duties() || role == Role::Responder || facts.is_phone(webhook))
+                (role.has_duties() || facts.is_phone(webhook))
                     && state.acknowledged.may.overlaps(waiting),
             ),
             (

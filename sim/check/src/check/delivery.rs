@@ -172,7 +172,8 @@ fn was_premature(path: &Path<'_>, due: Span) -> bool {
     })
 }
 
-/// Checks that a firing which began while no member ran is notified, whatever the webhook shows.
+/// Checks that a firing which began while no member ran, or in the hour after the last step of a
+/// single post, is notified, whatever the webhook shows.
 fn new_firings(path: &Path<'_>, found: &mut Findings) {
     let Path { facts, webhook, alert, member, state } = *path;
     let dues = facts
@@ -184,7 +185,7 @@ fn new_firings(path: &Path<'_>, found: &mut Findings) {
         let met_at = facts.next_firing(webhook, alert, started);
         path.expect(
             found,
-            "delivery: a new firing after downtime is notified",
+            "delivery: a new firing without a resolution is notified",
             due,
             met_at,
             |it| path.withdrawal(it),

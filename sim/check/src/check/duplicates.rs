@@ -1,6 +1,6 @@
 //! Duplicates: every notification has news for its webhook, or is a repeat that is due.
 
-use super::{Allowance, Findings, deadline::Path, escalation, findings::first, responder};
+use super::{Allowance, Findings, deadline::Path, escalation, findings::first};
 use crate::{
     facts::{Facts, PROCESSING},
     rules,
@@ -100,7 +100,6 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
         || is_newer
         || is_repeat(path, before, attempt)
         || escalation::may_fall_due(path, between)
-        || responder::may_fall_due(path, between)
 }
 
 /// Returns whether an attempt is a due repeat of a notification `before` it.

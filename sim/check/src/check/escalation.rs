@@ -202,7 +202,7 @@ fn due(path: &Path<'_>) -> Times {
 fn is_moved(path: &Path<'_>, duty: &Duty, period: Span) -> bool {
     let skew = 2.0 * path.facts.cluster.skew;
     let moved = |at: f64| Span::new(at - skew, at + duty.after + skew + PROCESSING);
-    path.facts.moves(path.alert).any(|at| moved(at).overlaps(period))
+    path.facts.escalations(path.alert).any(|at| moved(at).overlaps(period))
 }
 
 /// Returns when a member has confirmed that it made a duty's step due, within a period.
@@ -271,7 +271,8 @@ fn inherited_at(path: &Path<'_>, duty: &Duty, started: f64) -> Option<f64> {
 /// the alert had reached that before.
 fn may_be_passed(path: &Path<'_>, duty: &Duty, period: Span) -> bool {
     let Path { facts, alert, .. } = *path;
-    requested_at(path, duty, period).is_none() && facts.moves(alert).any(|at| period.contains(at))
+    requested_at(path, duty, period).is_none()
+        && facts.escalations(alert).any(|at| period.contains(at))
 }
 
 /// Returns whether a page may fall due again within a period.
@@ -331,8 +332,17 @@ fn due_by(path: &Path<'_>, duty: &Duty) -> Times {
     let firsts = firsts.chain([Span::new(0.0, counting.next(0.0) + after)]);
     // A manual escalation ends the wait of the count that runs then.
     let skew = 2.0 * facts.cluster.skew;
+    let timers = facts.inherited_timers(alert);
     let shortened = |wait: Span| {
-        let later = facts.moves(alert).filter(|at| *at > wait.from - skew);
+        // A replacement takes over a timer, with its manual escalations.
+        let inherited = timers.iter().filter(|(takeover, _)| takeover.overlaps(wait));
+        let inherited = inherited.map(|(takeover, since)| {
+            let moves = facts.siblings(alert).flat_map(|other| facts.escalations(other));
+            let moved = moves.filter(|at| (since - skew..takeover.until).contains(at));
+            takeover.from.max(moved.fold(since + after, f64::min) - skew)
+        });
+        let wait = Span::new(wait.from, inherited.fold(wait.until, f64::min));
+        let later = facts.escalations(alert).filter(|at| *at > wait.from - skew);
         Span::new(wait.from, later.fold(wait.until, |until, at| until.min(at - skew - 0.001)))
     };
     let stops = stops(path);
@@ -386,7 +396,7 @@ pub(super) fn interruptions(path: &Path<'_>) -> Times {
 }
 
 /// Returns the periods in which a member may take the firing for ended.
-pub(super) fn possible_ends(path: &Path<'_>) -> Times {
+fn possible_ends(path: &Path<'_>) -> Times {
     let Path { facts, webhook, alert, state, .. } = *path;
     let reposted =
         |at| state.firing.next_post(at).min(state.firing.valid.must.complement().next(at));
@@ -437,7 +447,7 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
     let unattended = state.firing.valid.must.and(&facts.configured(webhook, member).must);
     let flushes = flush::times(path);
     let sharing = facts.siblings(alert).filter(|_| duty.is_per_group).chain([alert]);
-    let mut moves = Vec::from_iter(sharing.flat_map(|it| facts.moves(it)));
+    let mut moves = Vec::from_iter(sharing.flat_map(|it| facts.escalations(it)));
     moves.sort_by(f64::total_cmp);
     // From the start of the last count to the end of its unattended period.
     let mut counted = Span::new(NEVER, 0.0);

@@ -22,7 +22,7 @@ pub enum Harm {
 }
 
 /// The harm of the checks whose names begin with a text. The first match applies.
-const BY_NAME: [(&str, Harm); 36] = [
+const BY_NAME: [(&str, Harm); 37] = [
     ("operation: the run completes", Harm::Aborted),
     ("lost page:", Harm::LostPage),
     ("calls: a due alert", Harm::LatePage),
@@ -35,8 +35,9 @@ const BY_NAME: [(&str, Harm); 36] = [
     ("group status: the next incident", Harm::LatePage),
     ("heartbeats: a gap", Harm::LatePage),
     ("manual: it goes", Harm::LatePage),
+    ("pages: a due page", Harm::LatePage),
     ("receipts: a lost page", Harm::LatePage),
-    ("responder: a request", Harm::LatePage),
+    ("replacement:", Harm::LatePage),
     ("schedules:", Harm::LatePage),
     ("answers: an answer acknowledges", Harm::NeedlessPage),
     ("calls: none", Harm::NeedlessPage),
@@ -48,7 +49,7 @@ const BY_NAME: [(&str, Harm); 36] = [
     ("manual:", Harm::NeedlessPage),
     ("memory:", Harm::NeedlessPage),
     ("muting:", Harm::NeedlessPage),
-    ("responder:", Harm::NeedlessPage),
+    ("pages:", Harm::NeedlessPage),
     ("withdrawal: an acknowledged", Harm::NeedlessPage),
     ("withdrawal: an ended", Harm::NeedlessPage),
     ("group status: a firing group", Harm::Resolution),

@@ -13,16 +13,15 @@ use super::{
     Findings,
     deadline::{Path, paths},
     findings::describe,
-    responder,
 };
 use crate::{
     facts::{Facts, NEVER, PROCESSING},
     rules,
-    schedule::{Alert, Medium, Role, Span, Times},
+    schedule::{Alert, Medium, Span, Times},
 };
 
 /// For how long a due page can be missing until it counts as lost.
-const LOST_AFTER: f64 = 300.0;
+pub(super) const LOST_AFTER: f64 = 300.0;
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     let flush = facts.settings.group_wait.max(facts.settings.group_interval);
@@ -91,9 +90,7 @@ fn responsibilities(path: &Path<'_>) -> Vec<(f64, Times)> {
     let resolutions = routed.filter(|it| it.resolved.contains(&alert));
     let restarts = resolutions.map(|it| Span::new(it.at, it.at + PROCESSING)).collect();
     let unattended = unacknowledged.minus(&restarts);
-    if role == Role::Responder {
-        return vec![(0.0, unattended.and(&responder::certain(path)))];
-    }
+
     let duties = facts.duties(role, member).into_iter();
     duties.map(|duty| (duty.after, unattended.and(&duty.shifts.must))).collect()
 }

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     facts::{Facts, NEVER},
     rules,
-    schedule::{Attempt, Role, Settings, Span, Times},
+    schedule::{Attempt, Settings, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -87,7 +87,7 @@ fn ends(path: &Path<'_>, found: &mut Findings) {
             path.expect(found, "resolution: an end is delivered", due, met_at, |it| {
                 let holds_group = |other: usize| {
                     other != alert
-                        && (facts.role(webhook).is_step() || facts.role(webhook) == Role::Responder)
+                        && facts.role(webhook).is_step()
                         && facts.states[other][member].firing.kept.may.overlaps(it)
                         && facts
                             .attempts(webhook, other)

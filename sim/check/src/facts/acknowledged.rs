@@ -4,7 +4,7 @@ use super::{Bounds, Cluster, Facts, Firing, NEVER, PROCESSING, firing::Update, m
 use crate::{
     rules,
     run::Receipt,
-    schedule::{Escalation, Outage, OutageKind, Span, Times},
+    schedule::{Outage, OutageKind, Span, Times},
 };
 
 /// Returns the facts of an alert by member.
@@ -186,45 +186,35 @@ impl Cluster<'_> {
 impl Facts<'_> {
     /// Returns the times of the manual escalations that may have applied to an alert.
     pub(crate) fn escalations(&self, alert: usize) -> impl Iterator<Item = f64> {
-        self.requests(alert).map(|request| request.at)
-    }
-
-    /// Returns the times of those that may have moved its steps.
-    pub(crate) fn moves(&self, alert: usize) -> impl Iterator<Item = f64> {
-        self.requests(alert).filter(|request| !request.names_receiver).map(|request| request.at)
-    }
-
-    /// Returns the times of those that may have paged the responder.
-    pub(crate) fn responder_requests(&self, alert: usize) -> impl Iterator<Item = f64> {
-        self.requests(alert).filter(|request| request.names_receiver).map(|request| request.at)
-    }
-
-    fn requests(&self, alert: usize) -> impl Iterator<Item = &Escalation> {
         let all = self.schedule.escalations.iter().zip(&self.run.escalations);
         all.filter(move |(it, receipt)| {
             receipt.may_exist
                 && it.selector.matches(&self.schedule.alerts[alert])
                 && (receipt.steps.is_empty() || receipt.steps.iter().any(|it| it.0 == Some(alert)))
         })
-        .map(|(request, _)| request)
+        .map(|(request, _)| request.at)
     }
 
     /// Returns the periods from a restart of a single server to a post that must begin a new
-    /// firing, because it and all later ones start after the stop.
+    /// firing, because it and all later ones start after the stop. A post after the last step of a
+    /// single post does so too.
     pub(crate) fn certain_new_starts(&self, alert: usize) -> impl Iterator<Item = Span> {
         let firing = &self.states[alert][0].firing;
+        let reposts = firing.reposts.iter().filter(|_| self.schedule.members == 1);
         let restarts = self
             .schedule
             .outages
             .iter()
             .filter(|it| self.schedule.members == 1 && it.kind != OutageKind::Pause);
-        restarts.filter_map(move |outage| {
-            let at = firing.next_post(outage.span.until);
-            let mut later = firing.posts.iter().filter(|it| it.at >= at);
-            let is_new = later
-                .all(|it| it.has_start && it.times.from > outage.span.from + self.cluster.skew);
-            (is_new && firing.kept.must.covers(Span::new(outage.span.from, at + 0.001)))
-                .then_some(Span::new(outage.span.until, at))
-        })
+        restarts
+            .filter_map(move |outage| {
+                let at = firing.next_post(outage.span.until);
+                let mut later = firing.posts.iter().filter(|it| it.at >= at);
+                let is_new = later
+                    .all(|it| it.has_start && it.times.from > outage.span.from + self.cluster.skew);
+                (is_new && firing.kept.must.covers(Span::new(outage.span.from, at + 0.001)))
+                    .then_some(Span::new(outage.span.until, at))
+            })
+            .chain(reposts.map(|at| Span::new(*at, *at)))
     }
 }

@@ -24,10 +24,15 @@ pub(crate) struct Firing {
     pub(crate) posts: Vec<Update>,
     /// When the alert is neither resolved nor past its own `endsAt`.
     pub(crate) valid: Bounds,
-    /// When it is valid, or extended after downtime (rule 5).
+    /// When it is valid, extended after downtime (rule 5), or in the hour after the last step of a
+    /// single post.
     pub(crate) kept: Bounds,
     /// When it has expired, but a peer may have answered that it has a later post (rule 6).
     pub(crate) kept_by_peer: Times,
+    /// When it may be kept as a single post.
+    pub(crate) held: Times,
+    /// The times of the posts that certainly come in the hour after the last step of a single post.
+    pub(crate) reposts: Vec<f64>,
 }
 
 impl Update {

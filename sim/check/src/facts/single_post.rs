@@ -1,33 +1,62 @@
-//! An alert that was posted once and without an end keeps firing until its last step is due.
+//! An alert that was posted once and without an end keeps firing until its last step is due. For an
+//! hour after that it is only kept: it starts nothing and inhibits nothing, and a post is a new firing.
 
-use super::{Cluster, Firing, firing::Update};
+use super::{Bounds, Cluster, Firing, NEVER, firing::Update};
 use crate::{
     rules,
     schedule::{Layout, Role, Span, Times},
 };
 
-/// Adds the holds of an alert to its firings, which are by member.
-pub(super) fn hold(cluster: &Cluster<'_>, alert: usize, firings: &mut [Firing]) {
+/// Adds the holds of an alert to its firings, which are by member. `takeovers` has the times at
+/// which the alert may take over a timer, which brings its last step forward.
+pub(super) fn hold(cluster: &Cluster<'_>, alert: usize, takeovers: &Times, firings: &mut [Firing]) {
     let Some(last_step) = last_step(cluster, alert) else { return };
-    let posts = Vec::from_iter(firings.iter().flat_map(|firing| firing.posts.iter().copied()));
+    let settings = cluster.schedule.settings;
+    let mut posts = Vec::from_iter(firings.iter().flat_map(|firing| firing.posts.iter().copied()));
+    posts.sort_by(|one, other| one.at.total_cmp(&other.at));
     for (member, firing) in firings.iter_mut().enumerate() {
-        let (mut must, mut may) = (Vec::new(), Vec::new());
+        let (mut valid, mut kept) = (Bounds::default(), Bounds::default());
+        let add = |times: &mut Times, from, until| *times = times.or(&Times::between(from, until));
         for (index, post) in firing.posts.iter().enumerate().filter(|(_, post)| !post.has_end) {
             let next = firing.posts.get(index + 1).map(|next| next.at);
             if may_be_single(cluster, member, firing, post, next) {
-                let until = latest_release(cluster, post, last_step, &posts);
-                may.push(Span::new(post.at, next.map_or(until, |next| next.min(until))));
+                let (until, next) =
+                    (latest_release(cluster, post, last_step, &posts), next.unwrap_or(NEVER));
+                add(&mut valid.may, post.at, next.min(until));
+                add(&mut kept.may, post.at, next.min(until + rules::LINGER_TIME));
             }
-            let held = Span::new(post.at, post.at + last_step - rules::SAME_POST_WITHIN);
-            if is_certain(cluster, alert, held, &posts) {
-                must.push(held);
+            let is_certain = |until: f64| {
+                let held = Span::new(post.at, until);
+                is_certain(cluster, alert, held, &posts)
+                    && (settings.is_per_alert || !takeovers.overlaps(held))
+            };
+            let released = post.at + last_step - rules::SAME_POST_WITHIN;
+            if !is_certain(released) {
+                continue;
+            }
+            add(&mut valid.must, post.at, released);
+            let repost =
+                posts.iter().find(|later| later.at >= released).map_or(NEVER, |later| later.at);
+            let until =
+                (repost - 0.01).min(released + rules::LINGER_TIME).min(cluster.schedule.end);
+            if is_certain(until) {
+                add(&mut kept.must, post.at, until);
+                let earlier = posts.iter().rfind(|earlier| earlier.at < repost).unwrap_or(post);
+                let last_step_at = post.at
+                    + last_step
+                    + settings.group_wait.max(settings.group_interval)
+                    + settings.start_delay;
+                let lingers_at = earlier.times.until.max(last_step_at) + rules::LATENESS_MAX;
+                firing
+                    .reposts
+                    .extend((lingers_at < repost && repost < until + 1.0).then_some(repost));
             }
         }
-        let (must, may) = (Times::from_iter(must), Times::from_iter(may));
-        for bounds in [&mut firing.valid, &mut firing.kept] {
-            bounds.must = bounds.must.or(&must);
-            bounds.may = bounds.may.or(&may);
-        }
+        firing.valid.must = firing.valid.must.or(&valid.must);
+        firing.valid.may = firing.valid.may.or(&valid.may);
+        firing.kept.must = firing.kept.must.or(&valid.must).or(&kept.must);
+        firing.kept.may = firing.kept.may.or(&kept.may);
+        firing.held = kept.may;
     }
 }
 
@@ -81,8 +110,8 @@ fn latest_release(cluster: &Cluster<'_>, post: &Update, last_step: f64, posts: &
     })
 }
 
-/// Returns whether nothing can end a hold within a period: the cluster has had only this post, and
-/// no member stops, reloads, or may find the alert muted or acknowledged.
+/// Returns whether nothing can end a hold within a period: the cluster has had only this post and
+/// those that follow the expiry of the last one, and no member stops, reloads, or may find the alert muted or acknowledged.
 fn is_certain(cluster: &Cluster<'_>, alert: usize, held: Span, posts: &[Update]) -> bool {
     let schedule = cluster.schedule;
     let (labels, config) = (&schedule.alerts[alert], &schedule.config);
@@ -101,6 +130,13 @@ fn is_certain(cluster: &Cluster<'_>, alert: usize, held: Span, posts: &[Update])
     let is_calm = schedule.reloads.iter().all(|(at, _)| *at > before.until)
         && cluster.running.iter().all(|running| running.covers(held.widened(1.0, 0.0)))
         && cluster.skew < 1.0;
-    let is_single = posts.iter().filter(|post| post.at < before.until).all(is_same);
+    let has_lapsed = |post: &Update| {
+        let mut earlier = posts.iter().filter(|earlier| earlier.at < post.at - 1.0);
+        !post.has_end
+            && post.at > held.from
+            && earlier.all(|earlier| earlier.times.until + 1.0 + 2.0 * cluster.skew < post.at)
+    };
+    let mut known = posts.iter().filter(|post| post.at < before.until);
+    let is_single = known.all(|post| is_same(post) || has_lapsed(post));
     is_single && is_calm && !may_be_released && !has_other_steps
 }

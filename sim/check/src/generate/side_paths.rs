@@ -4,6 +4,7 @@
 //! Each draws from a stream of its own, so that the rest of a schedule does not depend on it.
 
 mod setups;
+mod timers;
 
 use campana_sim_world::SimRng;
 
@@ -29,7 +30,7 @@ struct Drawing<'a> {
 /// outage of hours.
 pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64, hours: f64) -> Schedule {
     let may_fail = |kind| f64::from(u8::from(bounds.faults.contains(&kind)));
-    let draws: [(f64, Draw); 17] = [
+    let draws: [(f64, Draw); 18] = [
         (rota, |it| it.rota()),
         (0.5, |it| it.chained_fallback()),
         (0.15, |it| it.flaps()),
@@ -47,6 +48,7 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64, hours: f64
         (0.3, |it| it.switch()),
         (0.1, |drawing| drawing.new_destination()),
         (0.2 * may_fail(FaultKind::Crashes), |drawing| drawing.changed_restart()),
+        (0.25, |drawing| drawing.per_alert()),
     ];
     let active = bounds.duration.min(0.6 * schedule.end);
     for ((odds, draw), stream) in draws.into_iter().zip(4822..) {
@@ -63,6 +65,19 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64, hours: f64
     let mut rng = SimRng::new(schedule.seed, 4820);
     if rng.happens(0.4) {
         Drawing { schedule: &mut schedule, rng, active }.absences();
+    }
+    schedule
+}
+
+/// Adds replacements and single posts, which other schedules have only by chance.
+pub(super) fn add_timers(mut schedule: Schedule, bounds: &Bounds) -> Schedule {
+    let draws: [Draw; 2] = [|drawing| drawing.replacements(), |drawing| drawing.single_posts()];
+    let active = bounds.duration.min(0.6 * schedule.end);
+    for (draw, stream) in draws.into_iter().zip(4900..) {
+        let mut rng = SimRng::new(schedule.seed, stream);
+        if rng.happens(0.25) {
+            draw(&mut Drawing { schedule: &mut schedule, rng, active });
+        }
     }
     schedule
 }
@@ -191,12 +206,7 @@ impl Drawing<'_> {
                 let from = self.period(&[1.0]).from;
                 (Selector::Group(self.below(3)), from + 60.0 * self.rng.unit())
             };
-            self.schedule.escalations.push(Escalation {
-                at,
-                member,
-                selector,
-                names_receiver: false,
-            });
+            self.schedule.escalations.push(Escalation { at, member, selector });
         }
     }
 
@@ -216,7 +226,7 @@ impl Drawing<'_> {
         let (member, span) = (self.below(self.schedule.members), Span::new(from, from + 60.0));
         self.schedule.acknowledgements.push(Acknowledgement { member, selector, span });
         let (member, at) = (self.below(self.schedule.members), from + 80.0 * self.rng.unit());
-        self.schedule.escalations.push(Escalation { at, member, selector, names_receiver: false });
+        self.schedule.escalations.push(Escalation { at, member, selector });
     }
 
     /// Makes the primary receiver a phone. Its calls have no URL to change, and no group labels.

@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use crate::schedule::{Attempt, Layout, Medium, NEW_PATH, Schedule};
 
-/// Returns the requests for some URLs as attempts, in order. A URL's index is its webhook.
+/// Returns the requests for some URLs as attempts, in order, except those with a page by hand.
+/// A URL's index is its webhook.
 ///
 /// # Panics
 /// If a request has no alert, or one that is not in the schedule.
@@ -28,6 +29,9 @@ pub(super) fn attempts(
         let Request { at, from, url, body, response, is_answered } = request;
         let webhook = urls.iter().position(|known| known == url.trim_end_matches(NEW_PATH))?;
         let body: Value = serde_json::from_slice(body).expect("a webhook gets JSON");
+        if super::pages::has_page(&body) {
+            return None;
+        }
         let text = |field: &str| body[field].as_str().unwrap_or_default();
         let [firing, resolved] = Notification::alerts_in(&body).map(indices);
         let first = firing.iter().chain(&resolved).next().expect("a notification has alerts");
@@ -79,7 +83,7 @@ fn split(schedule: &Schedule, attempt: Attempt) -> Vec<Attempt> {
         return vec![attempt];
     }
     let groups: BTreeSet<usize> = attempt.alerts().map(|it| schedule.alerts[it].group).collect();
-    let is_regrouped = !schedule.is_in_rota(schedule.webhooks[attempt.webhook].role)
+    let is_regrouped = !schedule.webhooks[attempt.webhook].role.is_in_rota()
         && schedule
             .reloads
             .iter()

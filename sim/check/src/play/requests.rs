@@ -1,10 +1,10 @@
 //! The API requests of a schedule. None waits for its response, so a slow disk delays no event.
 
-use campana_core::label::Labels;
 use campana_sim_world::{Fleet, HostId, START, Submitted, World, fleet::has_taken_alerts};
 use campana_web::api::Response;
 use serde_json::{Value, json};
 
+use super::pages::PageClient;
 use crate::{
     run::{EscalationReceipt, Receipt},
     schedule::{Alert, Event, Post, Schedule, Selector, Span, Timestamps},
@@ -24,6 +24,7 @@ pub(super) struct Requests<'a> {
     pub(super) silences: Vec<Receipt>,
     pub(super) acknowledgements: Vec<Receipt>,
     pub(super) escalations: Vec<EscalationReceipt>,
+    pub(super) pages: Vec<PageClient>,
     pub(super) substitute: Receipt,
 }
 
@@ -37,6 +38,10 @@ impl<'a> Requests<'a> {
             silences: vec![Receipt::default(); schedule.silences.len()],
             acknowledgements: vec![Receipt::default(); schedule.acknowledgements.len()],
             escalations: vec![EscalationReceipt::default(); schedule.escalations.len()],
+            pages: vec![
+                PageClient::default();
+                schedule.paging.as_ref().map_or(0, |paging| paging.pages.len())
+            ],
             substitute: Receipt::default(),
         }
     }
@@ -141,11 +146,11 @@ impl<'a> Requests<'a> {
             }
             Event::Escalate(index, it) => {
                 self.escalations[index].may_exist = true;
-                let mut body = matching(it.selector, 0);
-                if it.names_receiver {
-                    body["receiver"] = "responder".into();
-                }
-                post(it.member, "escalations", body)
+                post(it.member, "escalations", matching(it.selector, 0))
+            }
+            Event::Page { index, page, request, member } => {
+                let (line, body) = self.pages[index].request((index, page), request, at)?;
+                Some((member, line, body))
             }
             Event::Withdraw => {
                 let member = |index: usize| schedule.acknowledgements[index].member;
@@ -162,7 +167,13 @@ impl<'a> Requests<'a> {
     fn accept(&mut self, at: f64, event: Event<'_>, response: &Response) -> bool {
         let (schedule, text) = (self.schedule, String::from_utf8_lossy(&response.body));
         let id = |key: &str| Some(serde_json::from_str::<Value>(&text).ok()?[key].as_str()?.into());
+        let selects_nothing = ["no firing alert matches", "only pages by hand match"]
+            .iter()
+            .any(|refusal| text.contains(refusal));
         match (event, response.status) {
+            (Event::Page { index, page, request, .. }, 200 | 400 | 404) => {
+                return self.pages[index].accept(schedule, page, request, response);
+            }
             (Event::Silence(index, _) | Event::EditSilence(index, _), 200) => {
                 self.silences[index].is_confirmed = true;
                 self.silence_ids[index] = id("silenceID");
@@ -172,17 +183,15 @@ impl<'a> Requests<'a> {
                 self.acknowledgements[index].is_confirmed = true;
                 self.acknowledged.extend(id("acknowledgementID").map(|id| (index, id)));
             }
-            (Event::Acknowledge(index, _), _) if text.contains("no firing alert matches") => {
+            (Event::Acknowledge(index, _), _) if selects_nothing => {
                 self.acknowledgements[index].may_exist = false;
             }
             (Event::Escalate(index, _), 200) => {
                 let body: Value = serde_json::from_str(&text).unwrap_or_default();
                 let alert = |step: &Value| {
                     let all = &self.schedule.alerts;
-                    let posted = all.iter().position(|it| {
-                        let own = Labels::from_pairs(it.all_labels()).fingerprint();
-                        step["fingerprint"] == own.to_string()
-                    });
+                    let posted =
+                        step["fingerprint"].as_str().and_then(|own| super::alert_of(schedule, own));
                     // The server chooses the labels of the one alert that it raises itself.
                     posted.or_else(|| all.iter().position(|it| it.group == Alert::HEARTBEAT))
                 };
@@ -193,7 +202,7 @@ impl<'a> Requests<'a> {
                 return !self.escalations[index].steps.is_empty();
             }
             (Event::Escalate(index, _), 400)
-                if text.contains("no firing alert matches") || text.contains("no next step") =>
+                if selects_nothing || text.contains("no next step") =>
             {
                 self.escalations[index].may_exist = false;
             }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{Reply, Run};
+use super::{PageAttempt, Reply, Run};
 use crate::schedule::{
-    Attempt, ClockError, Config, Cut, Event, Form, Layout, Link, OutageKind, Post, Response, Role,
-    Schedule, Selector, Settings, Span, Timestamps, Webhook, receiver_name,
+    Attempt, ClockError, Config, Cut, Event, Form, Layout, Link, OutageKind, Page, PageRequest,
+    Post, Response, Role, Schedule, Selector, Settings, Span, Timestamps, Webhook, receiver_name,
 };
 
 /// A time, and what happens then.
@@ -44,6 +44,12 @@ impl Run<'_> {
         add("Network", differences(link, &Link::default()));
         add("Disk delay", differences(&self.schedule.disk_delay, &0.0));
         add("On-call schedule", differences(rota, &None));
+        if let Some(paging) = &self.schedule.paging {
+            add("Paged receiver", format!("after {}, handoff {:?}", paging.after, paging.handoff));
+            for (recipient, webhook) in &paging.webhooks {
+                add(&format!("Recipient {recipient:?}"), differences(webhook, &Webhook::default()));
+            }
+        }
         for (member, clock) in clocks.iter().enumerate() {
             add(&format!("Clock of m{member}"), differences(clock, &ClockError::default()));
         }
@@ -75,6 +81,15 @@ impl Run<'_> {
             }
             if let Some(cause) = duplicates.get(&index) {
                 lines.push((it.at, format!("    a correct duplicate: {cause}")));
+            }
+        }
+        let mut last_failure = BTreeMap::new();
+        for sent in &self.page_attempts {
+            let text = self.describe_page(sent);
+            let before = last_failure
+                .insert((sent.member, sent.recipient, sent.page, sent.original), text.clone());
+            if sent.response.is_success() || before.as_ref() != Some(&text) {
+                lines.push((sent.at, format!("  {text}")));
             }
         }
         lines.push((
@@ -116,6 +131,20 @@ impl Run<'_> {
             text += &format!(", {answer} at {at:.3}");
         }
         text
+    }
+
+    /// Describes an alert in a request that has a page, in one line.
+    pub fn describe_page(&self, sent: &PageAttempt) -> String {
+        let recipient = sent.recipient.map_or("another receiver".into(), |own| format!("{own:?}"));
+        let status = if sent.fires { "firing" } else { "resolved" };
+        let alert = self.page_label(sent.page, sent.original);
+        format!("m{} pages {recipient}: {alert} {status}, {}", sent.member, response(sent.response))
+    }
+
+    /// Names an alert of a page.
+    pub fn page_label(&self, page: Option<usize>, original: Option<usize>) -> String {
+        let original = original.map(|alert| self.schedule.alerts[alert].label());
+        Vec::from_iter(page.map(Page::text).into_iter().chain(original)).join(" for ")
     }
 
     fn labels(&self, alerts: &[usize]) -> String {
@@ -268,6 +297,21 @@ fn action(event: Event<'_>) -> Option<String> {
         Event::Withdraw => "the last acknowledgement is withdrawn".into(),
         Event::Escalate(_, it) => {
             format!("m{} escalates {} by hand", it.member, matcher(it.selector))
+        }
+        Event::Page { index, page, request, member } => {
+            let text = Page::text(index);
+            match (request, page.copies, page.answer) {
+                (PageRequest::Create, None, _) => format!("m{member} creates {text}"),
+                (PageRequest::Create, Some(group), _) => {
+                    format!("m{member} creates {text} for {}", matcher(Selector::Group(group)))
+                }
+                (PageRequest::Answer, _, answer) => {
+                    let (_, span) = answer?;
+                    format!("m{member} answers {text} until {:.3}", span.until)
+                }
+                (PageRequest::TakeBack, ..) => format!("m{member} takes back the answer to {text}"),
+                (PageRequest::Resolve, ..) => format!("m{member} resolves {text}"),
+            }
         }
         Event::Beat(it) if it.fails => format!("the heartbeat reports a failure to m{}", it.member),
         Event::Beat(it) => format!("the heartbeat reports to m{}", it.member),

@@ -88,9 +88,6 @@ pub struct Escalation {
     pub member: usize,
     /// The alerts that it escalates if it can.
     pub selector: Selector,
-    /// Whether it pages [`Role::Responder`](super::Role::Responder) instead of the next step.
-    #[serde(default)]
-    pub names_receiver: bool,
 }
 
 /// A beat of the heartbeat `job`.

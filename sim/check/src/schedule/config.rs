@@ -3,7 +3,7 @@
 use campana_sim_world::{chat_settings, phone_settings};
 use serde::{Deserialize, Serialize};
 
-use super::{BEGINS_AT, Medium, NEW_PATH, Role, Rota, Schedule, Selector, Span, Webhook};
+use super::{BEGINS_AT, Medium, NEW_PATH, Paging, Role, Rota, Schedule, Selector, Span, Webhook};
 
 /// The settings that no reload changes. Durations are in seconds.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -19,6 +19,8 @@ pub struct Settings {
     pub resolve_muted: bool,
     /// `after` of each escalation step that has webhooks.
     pub steps: [f64; 2],
+    /// Whether the escalations without `per: group` have an explicit `per: alert`.
+    pub is_per_alert: bool,
     /// `on_failure.after`, if a fallback receiver has webhooks.
     pub fallback_after: f64,
     /// `notifications` and `per` of the receivers that are [limited](Schedule::limit).
@@ -147,6 +149,7 @@ impl Schedule {
         roles.dedup();
         roles.retain(|it| !config.lacks_step || *it != Role::Step(1));
         text.extend(roles.into_iter().map(|role| self.receiver(role, config, &url)));
+        text.extend(self.paging.as_ref().map(Paging::receivers));
         text
     }
 
@@ -157,6 +160,7 @@ impl Schedule {
             let receiver = name(Role::Primary, config.layout);
             text += &format!("escalations:\n- receiver: {receiver}\n");
             text.extend(config.lacks_step.then_some("  optional: true\n"));
+            text.extend(self.settings.is_per_alert.then_some("  per: alert\n"));
             text += "  steps:\n";
             for step in (0..2).filter(|it| self.has_role(Role::Step(*it))) {
                 let after = self.settings.steps[step];
@@ -167,7 +171,7 @@ impl Schedule {
             text.clear();
         }
         if let Some(rota) = &self.rota {
-            let escalation = rota.escalation();
+            let escalation = rota.escalation(self.settings.is_per_alert);
             text.extend((text.is_empty() && !escalation.is_empty()).then_some("escalations:\n"));
             text += &(escalation + &rota.sections(self));
         }
@@ -180,6 +184,9 @@ impl Schedule {
         if let Some((label, value)) = config.window.map(|(selector, _)| selector.label()) {
             text += "maintenance_windows:\n";
             text += &format!("- {{name: work, matchers: [{label}={value}], during: [work]}}\n");
+        }
+        if let Some(paging) = &self.paging {
+            paging.extend(&mut text);
         }
         text
     }
@@ -207,12 +214,6 @@ impl Schedule {
     /// Returns whether the routes of a receiver lead an alert to it.
     pub fn reaches(&self, role: Role, alert: usize) -> bool {
         !role.is_in_rota() || self.alerts[alert].group < Rota::GROUPS
-    }
-
-    /// Returns whether the groups of the rota's routes notify a receiver. Those routes come first,
-    /// so they page the responder too.
-    pub fn is_in_rota(&self, role: Role) -> bool {
-        role.is_in_rota() || role == Role::Responder && self.rota.is_some()
     }
 
     /// Returns the key `on_failure` that names a fallback receiver, if that exists.
@@ -277,7 +278,7 @@ pub(crate) fn name(role: Role, layout: Layout) -> String {
         Role::Primary if layout == Layout::Renamed => "crew".into(),
         Role::Primary => "team".into(),
         Role::Other => "others".into(),
-        Role::Responder => "responder".into(),
+
         Role::Step(step) => format!("step{step}"),
         Role::Fallback => "fallback".into(),
         Role::StepFallback => "step-fallback".into(),

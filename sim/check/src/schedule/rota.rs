@@ -87,7 +87,7 @@ impl Rota {
     }
 
     /// Returns its element of `escalations`, if it has one.
-    pub(super) fn escalation(&self) -> String {
+    pub(super) fn escalation(&self, is_per_alert: bool) -> String {
         if self.has_twin && self.repeat.is_none() {
             return String::new();
         }
@@ -95,7 +95,8 @@ impl Rota {
         let step = format!("  steps: [{{after: {}s, receiver: backup}}]\n", Self::STEP);
         text.extend((!self.has_twin).then_some(step));
         text.extend(self.repeat.map(|it| format!("  repeat: {it}s\n")));
-        text.extend(self.is_per_group.then_some("  per: group\n"));
+        let per = if self.is_per_group { Some("group") } else { is_per_alert.then_some("alert") };
+        text.extend(per.map(|per| format!("  per: {per}\n")));
         text
     }
 
@@ -128,7 +129,7 @@ impl Rota {
 }
 
 /// Formats a time of the run's first day for the extensions file.
-fn local_time(at: f64) -> String {
+pub(super) fn local_time(at: f64) -> String {
     let at = (BEGINS_AT + at) as u64;
     format!("2026-01-05T{:02}:{:02}:{:02}", at / 3600, at / 60 % 60, at % 60)
 }
