@@ -64,6 +64,8 @@ pub(crate) struct Facts<'a> {
     pub(crate) states: Vec<Vec<State>>,
     /// When each alert may take over the timer of another.
     takeovers: Vec<Times>,
+    /// By alert: each of those periods, and since when the timer may have run.
+    pub(crate) inherited_timers: Vec<Vec<(Span, f64)>>,
     /// When each person is selected at each level, by member.
     shifts: Vec<Vec<[Bounds; 2]>>,
     /// The times of the flushes by member and group key.
@@ -84,6 +86,7 @@ impl<'a> Facts<'a> {
             cluster,
             states: Vec::new(),
             takeovers: Vec::new(),
+            inherited_timers: Vec::new(),
             shifts: Vec::new(),
             flushes: BTreeMap::new(),
             by_group: BTreeMap::new(),
@@ -118,6 +121,8 @@ impl<'a> Facts<'a> {
             let states = states.collect();
             facts.states.push(states);
         }
+        facts.inherited_timers =
+            (0..firing.len()).map(|alert| facts.find_inherited_timers(alert)).collect();
         facts
     }
 

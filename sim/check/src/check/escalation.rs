@@ -332,7 +332,7 @@ fn due_by(path: &Path<'_>, duty: &Duty) -> Times {
     let firsts = firsts.chain([Span::new(0.0, counting.next(0.0) + after)]);
     // A manual escalation ends the wait of the count that runs then.
     let skew = 2.0 * facts.cluster.skew;
-    let timers = facts.inherited_timers(alert);
+    let timers = &facts.inherited_timers[alert];
     let shortened = |wait: Span| {
         // A replacement takes over a timer, with its manual escalations.
         let inherited = timers.iter().filter(|(takeover, _)| takeover.overlaps(wait));

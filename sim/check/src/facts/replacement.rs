@@ -46,7 +46,7 @@ fn ends(firing: &Firing) -> Times {
 impl Facts<'_> {
     /// Returns when an alert may take over a timer, and since when that may have run: the start of
     /// the chain of alerts that may have replaced each other.
-    pub(crate) fn inherited_timers(&self, alert: usize) -> Vec<(Span, f64)> {
+    pub(super) fn find_inherited_timers(&self, alert: usize) -> Vec<(Span, f64)> {
         if self.settings.is_per_alert {
             return Vec::new();
         }

@@ -138,7 +138,8 @@ impl Paging {
             "receivers",
             format!("- {{name: {receiver}, on_call: {{schedule: help, via: page}}}}\n"),
         );
-        let mut schedule = "- name: help\n  location: UTC\n  rotations:\n".to_owned();
+        let mut schedule =
+            "- name: help\n  location: UTC\n  fallback: pagedFirst\n  rotations:\n".to_owned();
         for (person, from) in [(Recipient::First, -3600.0), (Recipient::Successor, handoff)] {
             add("people", format!("- {{name: {person:?}, via: {{page: paged{person:?}}}}}\n"));
             let from = local_time(from);

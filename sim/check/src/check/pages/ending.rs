@@ -44,8 +44,11 @@ fn expect_resolution(path: &PagePath<'_>, all: &[PageAlert<'_>], found: &mut Fin
             continue;
         };
         // An end is sent at once. One that has had to wait goes with the next flush.
-let is_at_once = able.covers(period.widened(facts.tick(), 0.0));
-let period = Span::new(period.from, period.from + takes - if is_at_once { facts.tick() } else { 0.0 });
+        let is_at_once = able.covers(period.widened(facts.tick(), 0.0));
+        let period = Span::new(
+            period.from,
+            period.from + takes - if is_at_once { facts.tick() } else { 0.0 },
+        );
 
         let has_duty = recipient == Recipient::Step || paging.handoff.is_some();
         let holds_group = |other: &PageAlert<'_>| {
