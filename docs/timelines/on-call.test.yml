@@ -15,7 +15,6 @@ extensions:
     - receiver: db-chat
       matchers: [alertname="PodCrashing"]
       steps: [{after: 15m, receiver: db-phone}]
-      per: group
   heartbeats: [{name: hourly-sync, timeout: 90m}]
   maintenance_windows: [{name: backup, matchers: [team="db"], during: [backup-night]}]
 tests:
@@ -120,6 +119,8 @@ extensions:
   receivers:
     - {name: network-duty, on_call: {schedule: network, via: push}}
     - {name: max-push, webhook_configs: [{url: 'http://localhost:8080/max'}]}
+    - {name: network-lead, webhook_configs: [{url: 'http://localhost:8080/lead'}]}
+  escalations: [{receiver: network-duty, steps: [{after: 10m, receiver: network-lead}]}]
 tests:
   - name: Paging another team
     events:
@@ -130,5 +131,7 @@ tests:
     expect:
       - {at: 3h0m30s, receiver: db-chat, firing: DiskFull}
       - {at: 3h5m, person: max, firing: DiskFull}
+      - {at: 3h15m, receiver: network-lead, firing: DiskFull}
       - {at: 3h20m30s, receiver: db-chat, resolved: DiskFull}
       - {at: 3h20m30s, person: max, resolved: DiskFull}
+      - {at: 3h20m30s, receiver: network-lead, resolved: DiskFull}

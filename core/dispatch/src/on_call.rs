@@ -124,7 +124,8 @@ impl OnCall {
         self.heartbeats.write_all(now, records);
     }
 
-    /// Returns when the next escalation, page or heartbeat timer is due, or an acknowledgement expires.
+    /// Returns when the next escalation, page or heartbeat timer is due, or an acknowledgement
+    /// expires.
     pub fn deadline(&self, now: Now) -> Option<Deadline> {
         let expiry = self.expiries.first().map(|(at, _)| now.instant + at.since(now.wall));
         let expiry = expiry.map(|at| Deadline { at, reason: Reason::Group });

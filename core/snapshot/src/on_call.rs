@@ -71,7 +71,8 @@ impl View {
     }
 
     /// Returns the past and future steps of a firing alert, earliest first. Before its first flush,
-    /// or if its last flush found it muted, it has none. The steps of an acknowledged alert count from the end of the acknowledgement.
+    /// or if its last flush found it muted, it has none. The steps of an acknowledged alert count
+    /// from the end of the acknowledgement.
     pub fn escalation_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
         let mut steps = self.all_steps(id, entry, now);
         steps.retain(|it| !it.is_first());

@@ -83,7 +83,8 @@ impl Request<'_> {
             return Err(PageError::TooMany);
         }
         alerts.sort_by_key(|alert| alert.hash);
-        // Two pages for one alert have copies that differ only in the label which this one replaces.
+        // Two pages for one alert have copies that differ only in the label which this one
+        // replaces.
         alerts.dedup_by_key(|alert| alert.hash);
         if !destination::exists(cx, &self.id, &alerts) {
             return Err(PageError::NoDestination(self.receiver.clone()));

@@ -1,5 +1,5 @@
-//! Decides for how long an alert that was posted once keeps firing: until somebody has reacted, or for
-//! an hour after the last step of the first round.
+//! Decides for how long an alert that was posted once keeps firing: until somebody has reacted, or
+//! for an hour after the last step of the first round.
 
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -2,7 +2,8 @@
 //! `on_call/hold.rs` decides for how long.
 //!
 //! Only the moved end is stored. A start takes every firing alert without an end for such a post,
-//! and the first check drops those that were notified before their last post, unless they were held.
+//! and the first check drops those that were notified before their last post, unless they were
+//! held.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},

@@ -304,7 +304,8 @@ impl OnCallStore {
         self.write(new.at, id, expires_at, Content::ManualEscalation(new.clone()));
     }
 
-    /// Writes a page. Every version outlives the earlier ones, so no peer opens an ended page again.
+    /// Writes a page. Every version outlives the earlier ones, so no peer opens an ended page
+    /// again.
     pub fn write_hand_page(&mut self, now: Timestamp, page: HandPage) {
         let id = Id::HandPage(page.id.clone());
         let earlier = self.get(&id).map_or(now, |old| old.expires_at);

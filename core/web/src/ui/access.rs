@@ -43,7 +43,8 @@ impl<'a> Context<'a> {
             || permission == Permission::Acknowledge && self.user().is_some_and(was_paged)
     }
 
-    /// Returns whether the user may resolve a page by hand: as its author, or as one who may answer.
+    /// Returns whether the user may resolve a page by hand: as its author, or as one who may
+    /// answer.
     pub(super) fn may_resolve(self, page: &HandPage) -> bool {
         self.may(Permission::Acknowledge)
             || self.may(Permission::Page) && self.user() == Some(&*page.created_by)

@@ -15,8 +15,8 @@ use super::{
     problems::{shared_labels, worst},
 };
 
-/// Returns whether a label is left out of subjects: the name is shown apart, and the ID of a page by
-/// hand says nothing to a reader.
+/// Returns whether a label is left out of subjects: the name is shown apart, and the ID of a page
+/// by hand says nothing to a reader.
 pub(super) fn is_omitted(name: &str) -> bool {
     name == "alertname" || name == PAGE_LABEL
 }

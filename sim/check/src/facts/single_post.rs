@@ -1,5 +1,6 @@
 //! An alert that was posted once and without an end keeps firing until its last step is due. For an
-//! hour after that it is only kept: it starts nothing and inhibits nothing, and a post is a new firing.
+//! hour after that it is only kept: it starts nothing and inhibits nothing, and a post is a new
+//! firing.
 
 use super::{Bounds, Cluster, Firing, NEVER, firing::Update};
 use crate::{
@@ -111,7 +112,8 @@ fn latest_release(cluster: &Cluster<'_>, post: &Update, last_step: f64, posts: &
 }
 
 /// Returns whether nothing can end a hold within a period: the cluster has had only this post and
-/// those that follow the expiry of the last one, and no member stops, reloads, or may find the alert muted or acknowledged.
+/// those that follow the expiry of the last one, and no member stops, reloads, or may find the
+/// alert muted or acknowledged.
 fn is_certain(cluster: &Cluster<'_>, alert: usize, held: Span, posts: &[Update]) -> bool {
     let schedule = cluster.schedule;
     let (labels, config) = (&schedule.alerts[alert], &schedule.config);

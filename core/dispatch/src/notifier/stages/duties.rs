@@ -184,8 +184,8 @@ impl Duties {
     }
 }
 
-/// Returns whether even a first notification gives way to an acknowledgement: a page by hand, a call
-/// that takes turns, and the retry after a failed receipt.
+/// Returns whether even a first notification gives way to an acknowledgement: a page by hand, a
+/// call that takes turns, and the retry after a failed receipt.
 pub(crate) fn yields_to_acknowledgement(cx: &Context<'_>, key: &Key, hash: u64) -> bool {
     cx.records.hand_pages().of_alert(hash).is_some()
         || cx.state.config.queues_calls(key)

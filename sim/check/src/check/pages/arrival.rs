@@ -44,7 +44,8 @@ pub(super) fn check(path: &PagePath<'_>, found: &mut Findings) {
     }
 }
 
-/// Checks that a member takes the answer to a page that it must have, and the request to resolve it.
+/// Checks that a member takes the answer to a page that it must have, and the request to resolve
+/// it.
 pub(super) fn check_refusals(
     facts: &Facts<'_>,
     paging: &Paging,

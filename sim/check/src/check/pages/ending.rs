@@ -1,5 +1,5 @@
-//! A page ends at those who have got it: after a request, after its acknowledgement has run out, and
-//! after its original. It does not end without one of these causes.
+//! A page ends at those who have got it: after a request, after its acknowledgement has run out,
+//! and after its original. It does not end without one of these causes.
 
 use super::PagePath;
 use crate::{
