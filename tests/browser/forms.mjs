@@ -109,7 +109,9 @@ async function pressEnter(page, url, { form = "dialog form", path, reach, dialog
   if (dialog) await page.click("#place");
   await dialog?.(page);
   await page.locator(form).waitFor({ state: "attached" });
-  for (const it of await page.locator(`${form} :is(input, textarea):invalid`).all()) await it.fill("ann");
+  // A filled field leaves the selection, which would renumber those after it.
+  const empty = await page.locator(`${form} :is(input, textarea):invalid`).all();
+  for (const field of empty.reverse()) await field.fill("ann");
   const sent = [];
   await page.route("**", (route) => {
     const request = route.request();
