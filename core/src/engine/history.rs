@@ -5,6 +5,7 @@
 //! which returns the writer and the encoded bytes. At most one job and one write are in flight.
 
 mod duty;
+mod first_posts;
 mod mutes;
 mod packing;
 mod peer;
@@ -115,6 +116,7 @@ pub(super) struct History {
     /// The duration of the last finished delivery attempt.
     last_attempt: Duration,
     mutes: RecordedMutes,
+    first_posts: first_posts::FirstPosts,
     /// The state that the engine was restored from, kept until the first file is started.
     restored: Option<Box<Saved>>,
 }
@@ -196,6 +198,7 @@ impl History {
             noted_at: now,
             last_attempt: Duration::ZERO,
             mutes: RecordedMutes::default(),
+            first_posts: first_posts::FirstPosts::default(),
             restored,
         })
     }

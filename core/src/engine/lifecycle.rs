@@ -39,7 +39,7 @@ use campana_integrations::Integration;
 use campana_labels::Labels;
 use campana_model::{
     alert::{
-        Alert, AlertBatch,
+        Alert, AlertBatch, Watch,
         firing::{Cause, End},
     },
     group::{self, FlushInProgress, Groups},
@@ -655,7 +655,13 @@ impl Engine {
 
     /// Returns the state that this engine would start from after a recorded restart: the alerts
     /// and silences that the server read then, with this engine's notifications and timers.
-    pub(crate) fn replay_restart(&self, now: Now, restart: &Restart) -> Saved {
+    /// The alerts with the hashes `single_posts` are this engine's too.
+    pub(crate) fn replay_restart(
+        &self,
+        now: Now,
+        restart: &Restart,
+        single_posts: &BTreeSet<u64>,
+    ) -> Saved {
         let mut saved = restart.saved.clone();
         if restart.is_complete && saved.groups.is_empty() && saved.alerts.is_empty() {
             // The disk is new.
@@ -665,7 +671,10 @@ impl Engine {
         // Garbage collection follows this engine's groups, not those of the recorded server.
         saved.alerts.retain(|alert| !alert.is_resolved(self.now.wall) || self.has_alert(alert));
         // Of two alerts with the same labels the first one counts.
-        saved.alerts.extend(own.alerts.into_iter().filter(|alert| alert.is_resolved(restart.wall)));
+        let is_single = |alert: &Alert| single_posts.contains(&alert.labels.nflog_hash());
+        saved.alerts.retain(|alert| !is_single(alert));
+        let is_kept = |alert: &Alert| alert.is_resolved(restart.wall) || is_single(alert);
+        saved.alerts.extend(own.alerts.into_iter().filter(is_kept));
         saved.nflog = own.nflog;
         saved.groups.retain(|(mark, _)| mark.is_of_process());
         saved.groups.extend(own.groups.into_iter().filter(|(mark, _)| !mark.is_of_process()));
@@ -692,6 +701,31 @@ impl Engine {
         self.handle(now, Input::request(CallId(1), Request::PostAlerts(batch)));
         if alert.ends_at.at.since(now.wall) > LONG / 2 {
             self.state.set_times(now, alert);
+        }
+    }
+
+    /// Posts an alert as its sender did. Unless its next post `is_followed`, it then has no end.
+    pub(crate) fn replay_open_post(
+        &mut self,
+        now: Now,
+        alert: &Alert,
+        post: &detail::Post,
+        is_followed: bool,
+    ) {
+        let stored = |state: &State| state.alerts().get(state.find_alert(alert)?).cloned();
+        let timeout = self.state.config().resolve_timeout;
+        let lingering = stored(&self.state).filter(|entry| {
+            entry.watch == Watch::Lingering && now.wall > entry.alert.updated_at + timeout
+        });
+        let (start, end) = post.times;
+        let batch = AlertBatch::of(alert, (start.map(Stamp::utc), end.map(Stamp::utc)));
+        self.handle(now, Input::request(CallId(1), Request::PostAlerts(batch)));
+        if let Some(before) = lingering {
+            let new = Alert { starts_at: Stamp::utc(now.wall), ..alert.clone() };
+            self.replay_new_start(now, &new, before.alert.updated_at);
+        }
+        if !is_followed {
+            self.state.set_hold(now, alert, detail::SinglePostHold::None);
         }
     }
 

@@ -147,6 +147,11 @@ pub(super) enum Observation<'a> {
         /// Whether the end of any alert changed.
         has_changed: bool,
     },
+    /// An alert was posted as firing without an end, or after a post without one.
+    PostedOpen {
+        update: &'a Update,
+        posted: &'a PostedRef<'a>,
+    },
     /// A resolved alert returned to its groups.
     Rejoined(AlertId),
     /// An alert began a new firing during a downtime.

@@ -1,6 +1,7 @@
 //! Replays recorded history through a configuration, in virtual time and with receivers that
 //! respond as recorded.
 
+mod single_posts;
 mod world;
 
 use alloc::{
@@ -35,7 +36,10 @@ use campana_storage::{
     persist::Saved,
 };
 
-use self::world::{Findings, ReplayWorld};
+use self::{
+    single_posts::SinglePosts,
+    world::{Findings, ReplayWorld},
+};
 use super::{ReplayError, run::Run, simulation_settings};
 use crate::engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD};
 
@@ -94,6 +98,8 @@ pub struct Replay {
     next: usize,
     /// The configuration that replaces the recorded ones.
     fixed: Option<Config>,
+    /// Empty unless the configuration is `fixed`.
+    single_posts: SinglePosts,
     /// The recorded flags of the current process.
     flags: String,
     /// Whether the process is stopped or paused.
@@ -143,7 +149,17 @@ impl Replay {
         let node = start_node(now, (first, first.saved.clone()), fixed.as_ref(), &world)?;
         let run = Run { engine: node, world, now, inputs: VecDeque::from([Input::Timeout]) };
         let flags = first.flags.clone();
-        Ok(Self { run, script, next: 0, fixed, flags, is_down: false, is_over: false })
+        let single_posts = SinglePosts::default();
+        Ok(Self {
+            run,
+            script,
+            next: 0,
+            fixed,
+            single_posts,
+            flags,
+            is_down: false,
+            is_over: false,
+        })
     }
 
     /// Continues for at most `stops` stops. Returns whether the end was reached.
@@ -179,6 +195,7 @@ impl Replay {
                 return Ok(false);
             }
             self.run.set(at);
+            self.single_posts.begin_turn(turn);
             turn.iter().try_for_each(|step| self.take(&step.action))?;
             self.next += turn.len();
             if !self.is_down {
@@ -249,6 +266,9 @@ impl Replay {
 
     fn take(&mut self, action: &Action) -> Result<(), ReplayError> {
         let Run { engine: node, world, now, .. } = &mut self.run;
+        if self.fixed.is_some() && !self.single_posts.admits(now.wall, action) {
+            return Ok(());
+        }
         let post = |engine: &mut Engine, now, alert: &Alert| {
             engine.replay_post(now, alert, Some(alert.starts_at), Some(alert.ends_at));
         };
@@ -288,7 +308,9 @@ impl Replay {
                 node.replay_post(*now, alert, start.map(Stamp::utc), end.map(Stamp::utc));
             }
             Action::Extend(alerts, has_changed) => {
-                node.replay_extension(*now, alerts);
+                let mut alerts = alerts.clone();
+                alerts.retain(|alert| !self.single_posts.hashes.contains(&alert.hash));
+                node.replay_extension(*now, &alerts);
                 if *has_changed {
                     node.save_extension(*now);
                 }
@@ -305,7 +327,10 @@ impl Replay {
                 let (alert, hold) = &**held;
                 node.replay_hold(*now, alert, *hold);
             }
-            Action::BeatGap(_) => {}
+            Action::OpenPost { alert, post, is_followed } if self.fixed.is_some() => {
+                node.replay_open_post(*now, alert, post, *is_followed);
+            }
+            Action::BeatGap(_) | Action::OpenPost { .. } => {}
             Action::Recover(_) if self.is_down => {}
             Action::Recover(failure) => node.replay_recovery(*now, failure),
             Action::Settled => node.replay_settled(*now),
@@ -322,7 +347,7 @@ impl Replay {
         let saved = if restart.is_complete && self.script.purpose == Purpose::Repeat {
             restart.saved.clone()
         } else {
-            node.replay_restart(*now, restart)
+            node.replay_restart(*now, restart, &self.single_posts.hashes)
         };
         now.wall = restart.wall;
         world.end_process();

@@ -49,7 +49,6 @@ impl Engine {
     }
 
     /// Reports that a post has ended the hold of an alert, if it had one.
-    #[cold]
     pub(super) fn report_posted_hold(&mut self, now: Now, update: &Update) {
         let last = update.before;
         let has_moved_end = last.ends_at > last.at + self.state.config().resolve_timeout;

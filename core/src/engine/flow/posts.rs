@@ -125,8 +125,12 @@ impl Engine {
                     &Observation::Updated { update: &update, posted: &posted, has_revoked },
                 );
             }
-            if before.watch != Watch::None {
+            if (times.end_is_timeout || before.watch != Watch::None)
+                && fires
+                && !self.state.config().extensions().escalations.is_empty()
+            {
                 self.report_posted_hold(now, &update);
+                self.report(now, &Observation::PostedOpen { update: &update, posted: &posted });
             }
             match transition {
                 Transition::New => self.add_new(now, id, is_recorded),

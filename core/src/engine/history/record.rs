@@ -119,6 +119,7 @@ impl History {
             Observation::Updated { update, posted, has_revoked } => {
                 self.record_update(cx, update, posted, *has_revoked)
             }
+            Observation::PostedOpen { update, posted } => self.record_open_post(cx, update, posted),
             Observation::Switched => self.record_config(cx),
             Observation::Cluster(event) => self.record_member(cx, event),
             Observation::Audited(record) => {
@@ -202,6 +203,26 @@ impl History {
             let given = |stamp: Option<Stamp>| stamp.map(|stamp| stamp.at);
             let times = (given(posted.starts_at), given(posted.ends_at));
             self.note_detail(cx.now, Detail::Posted(Post { hash, times, starts_at }));
+        }
+    }
+
+    /// Records a post that can decide whether an alert is a single post.
+    fn record_open_post(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        update: &Update,
+        posted: &PostedRef<'_>,
+    ) {
+        let Some(entry) = cx.alerts.get(update.id) else { return };
+        let (hash, has_end) = (entry.nflog_hash, posted.ends_at.is_some());
+        let timeout = cx.config.resolve_timeout;
+        if let Some(is_followed) =
+            self.first_posts.on_post(cx.now.wall, (hash, update), has_end, timeout)
+        {
+            let given = |stamp: Option<Stamp>| stamp.map(|stamp| stamp.at);
+            let times = (given(posted.starts_at), given(posted.ends_at));
+            let post = Post { hash, times, starts_at: entry.alert.starts_at.at };
+            self.note_detail(cx.now, Detail::OpenPost(post, is_followed));
         }
     }
 
@@ -300,6 +321,7 @@ impl History {
         for (id, _) in ended {
             let Some(entry) = cx.alerts.get(*id) else { continue };
             let alert = &entry.alert;
+            self.first_posts.on_resolved(entry.nflog_hash);
             let is_explicit = firing::is_posted_resolved(alert);
             let kind = NoteKind::Ends { hash: entry.nflog_hash, at: alert.ends_at.at, is_explicit };
             self.note(cx.now, kind);

@@ -252,7 +252,7 @@ impl Aliases {
             Detail::Extended(alerts, _) => {
                 alerts.iter_mut().for_each(|alert| alert.hash = self.hash(alert.hash));
             }
-            Detail::Posted(post) => post.hash = self.hash(post.hash),
+            Detail::Posted(post) | Detail::OpenPost(post, _) => post.hash = self.hash(post.hash),
             Detail::Acknowledgement(key, entry) | Detail::ManualEscalation(key, entry) => {
                 self.record(key, entry);
             }

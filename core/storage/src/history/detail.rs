@@ -105,6 +105,9 @@ pub enum Detail {
     /// The hold of the alert with this hash has changed. A replay cannot derive that, because it
     /// does not know which alerts their senders renew.
     Hold(u64, SinglePostHold),
+    /// A post that can decide whether an alert without an end is a single post, and whether its
+    /// next post is recorded too. Only a comparison with another configuration needs it.
+    OpenPost(Post, bool),
 }
 
 /// Whether an alert fires only because it was posted once and has escalation steps.

@@ -145,10 +145,10 @@ impl From<&PageEndCause> for PageChange {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::detail::{Detail, SinglePostHold};
+    use crate::history::detail::{Detail, Post, SinglePostHold};
 
     #[test]
-    fn the_stored_samples_of_a_page_and_a_hold_stay_readable() {
+    fn the_stored_samples_of_pages_and_single_posts_stay_readable() {
         let page = Detail::Page(PageUpdate {
             id: "1-2".into(),
             receiver: "db".into(),
@@ -159,7 +159,9 @@ mod tests {
             alerts: [PageMember { hash: 7, original: Some(9) }].into(),
             is_open: true,
         });
-        let samples: [(Detail, &[u8]); 2] = [
+        let post = Post { hash: 7, times: (None, None), starts_at: Timestamp::from_nanos(1) };
+        let samples: [(Detail, &[u8]); 3] = [
+            (Detail::OpenPost(post, true), b"\x1c\x07\x00\x00\x02\x01"),
             (page, b"\x1a\x031-2\x02db\x03ann\x02\x04help\x04\x01\x07\x01\x09\x01"),
             (Detail::Hold(7, SinglePostHold::Lingering), b"\x1b\x07\x02"),
         ];

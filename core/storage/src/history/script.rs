@@ -103,6 +103,15 @@ pub enum Action {
     Page(Box<HandPage>),
     /// As [`Detail::Hold`], with the alert.
     Hold(Box<(Alert, SinglePostHold)>),
+    /// As [`Detail::OpenPost`].
+    OpenPost {
+        /// The alert after the post.
+        alert: Box<Alert>,
+        /// The posted times.
+        post: Box<Post>,
+        /// Whether the alert's next post is recorded too.
+        is_followed: bool,
+    },
     /// As [`Detail::BeatGap`]. Only a comparison with other timeouts needs it.
     BeatGap(Box<(nflog::Key, Timestamp, Timestamp)>),
     /// A failure is over, so the notifications that it affects are retried.
@@ -565,6 +574,12 @@ impl<'a> Builder<'a> {
             Detail::Page(update) => {
                 let Some(page) = self.page(update) else { return };
                 Action::Page(Box::new(page))
+            }
+            Detail::OpenPost(post, is_followed) => {
+                let index = self.by_hash.get(&post.hash);
+                let Some(alert) = index.and_then(|index| self.firing.get(index)) else { return };
+                let (alert, post) = (Box::new(alert.clone()), Box::new(*post));
+                Action::OpenPost { alert, post, is_followed: *is_followed }
             }
             Detail::Hold(hash, hold) => {
                 let index = self.by_hash.get(hash);
