@@ -106,8 +106,8 @@ impl PagePath<'_> {
         found.case(name, period.until, holds, || {
             let PageAlert { index, original, may_end_at, answered, ended, .. } = self.alert;
             format!(
-                "{} from m{member} to {:?} in {period:?}\n            it may end at {may_end_at:.3}, \
-                 has ended in {:?}, and is answered in {:?}",
+                "{} from m{member} to {:?} in {period:?}\n            it may end at \
+                 {may_end_at:.3}, has ended in {:?}, and is answered in {:?}",
                 self.facts.run.page_label(Some(*index), *original),
                 self.recipient,
                 ended[member],

@@ -85,8 +85,8 @@ impl<'a> Facts<'a> {
 
         let answer = page.answer.filter(|_| receipt.answer.may_exist);
         let taken_back_at = receipt.answer.expired_at.unwrap_or(NEVER);
-        let write = |at: fn(Span) -> f64| answer.map(|(member, span)| (member, at(span)));
-        let has_answer = spread(write(|span| span.from).filter(|_| receipt.answer.is_confirmed));
+        let confirmed = answer.filter(|_| receipt.answer.is_confirmed);
+        let has_answer = spread(confirmed.map(|(member, span)| (member, span.from)));
         let take_back = answer.filter(|_| receipt.answer.is_expiry_confirmed);
         let taken_back = spread(take_back.map(|(member, _)| (member, taken_back_at)));
         let answer = answer.map_or(Span::new(NEVER, NEVER), |(_, span)| span);

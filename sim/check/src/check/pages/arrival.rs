@@ -24,8 +24,7 @@ pub(super) fn check(path: &PagePath<'_>, found: &mut Findings) {
         };
         if recipient == Recipient::Fallback {
             // A receiver that has the page needs no fallback.
-            let mut sent = alert.attempts(Recipient::First);
-            let delivered = sent.find(|sent| sent.response.is_success());
+            let delivered = alert.deliveries(Recipient::First).next();
             let lacking = Times::between(0.0, delivered.map_or(facts.schedule.end, |sent| sent.at));
             let overdue = due.and(&path.undelayed(member)).and(&path.failing(Recipient::First));
             let limit = takes + facts.tick() + rules::FALLBACK_INTERVAL;
