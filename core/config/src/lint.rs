@@ -100,7 +100,7 @@ pub(super) fn resolved(config: &Config) -> Vec<Finding> {
         let mut severity = Severity::Strict;
         if config.is_detached(receiver) {
             severity = Severity::of_unreached(config);
-            text += ", so its on-call settings page nobody; use the same name in both files";
+            text += ", so only a page by hand can reach it; use the same name in both files";
         }
         linter.add(severity, &format!("receivers[{i}]"), text);
     }
