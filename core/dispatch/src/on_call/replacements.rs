@@ -73,7 +73,10 @@ impl Replacements {
             let window = window(route, start);
             // An alert that has itself just ended, or was muted or acknowledged, starts again.
             let is_new = |new: &Unattended| {
-                let has_just_ended = new.count.end.is_some_and(|end| window.contains(&end.at));
+                // In whole seconds, as its own timer is found.
+                let seconds = second(*window.start())..=second(*window.end());
+                let has_just_ended =
+                    new.count.end.is_some_and(|end| seconds.contains(&second(end.at)));
                 new.count.since == Some(new.own) && new.count.not_before <= start && !has_just_ended
             };
             if now <= start + memory
