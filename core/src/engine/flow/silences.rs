@@ -13,7 +13,7 @@ use campana_base::{
     time::Now,
 };
 use campana_model::{
-    alert, silence,
+    alert, page_label, silence,
     silence::{Draft, Id, SetError, Silence},
 };
 use campana_snapshot::request::{RequestError, Response};
@@ -175,7 +175,9 @@ impl Engine {
             // An alert is marked as suppressed only if a flush ran while it was muted. Every mute
             // restarts the count of an escalation, so with steps the unmarked alerts matter too.
             let is_affected = |entry: &&alert::Entry| {
-                entry.groups > 0 && (has_steps || entry.mark == alert::Mark::Suppressed)
+                entry.groups > 0
+                    && (has_steps || entry.mark == alert::Mark::Suppressed)
+                    && !page_label::is_page(&entry.alert.labels)
             };
             let Some(entry) = state.alerts.get(id).filter(is_affected) else { continue };
             let (matching, comparisons) = ended.matching(&entry.alert.labels);
