@@ -30,7 +30,11 @@ pub(super) fn check(path: &PagePath<'_>, found: &mut Findings) {
     let margin = 2.0 * facts.cluster.skew + PROCESSING;
     for sent in alert.attempts(recipient).filter(|sent| sent.fires) {
         let (member, decided) = (sent.member, path.decided(sent));
-        let due_at = (alert.page.at + path.after() * 0.998).max(path.shift().from) - margin;
+        // Once one page is overdue, others join its digest without waiting as long (rule 7).
+        let joins =
+            recipient == Recipient::Fallback && sent.is_listed && has_overdue_page(path, sent);
+        let after = if joins { 0.0 } else { path.after() };
+        let due_at = (alert.page.at + after * 0.998).max(path.shift().from) - margin;
         let is_on_duty = sent.is_listed || decided.from < path.shift().until + margin;
         let holds = sent.at >= due_at && is_on_duty && may_have_failed(path, sent);
         path.case(found, "pages: only a due recipient is paged", (member, decided), holds);
@@ -52,6 +56,14 @@ pub(super) fn check(path: &PagePath<'_>, found: &mut Findings) {
             !(has_it && is_over),
         );
     }
+}
+
+/// Returns whether the request of an attempt has a page that is older than the fallback's `after`.
+fn has_overdue_page(path: &PagePath<'_>, sent: &PageAttempt) -> bool {
+    let all = path.facts.run.page_attempts.iter();
+    let together = all.filter(|other| (other.at, other.recipient) == (sent.at, sent.recipient));
+    let mut pages = together.filter_map(|other| other.page);
+    pages.any(|index| path.paging.pages[index].at + path.after() <= sent.at + PROCESSING)
 }
 
 /// Returns whether the receiver may have lacked the page, if an attempt goes to its fallback.
