@@ -53,7 +53,9 @@ impl NotificationLog {
         let Some((first, _)) = self.entries.all().next() else { return };
         let reaches = changes.redirected.iter().map(|(position, (old, new))| {
             let mut reach = reach_of(old);
-            // A peer must not take it for a former destination of its own.
+            // The mark lets a replay, whose destinations are masked, see that the entry is for a
+            // former one. A cluster sets none: a peer that has not reloaded would take its own
+            // deliveries for those of a former destination.
             if mover == Mover::Alone && !reach.has_any(&new.places) {
                 reach.places.insert(0, Reach::FORMER);
             }

@@ -198,11 +198,12 @@ impl State {
                 count_unmuted_routes(config, entry, at)
             };
             let routes = unmuted_routes(until);
-            // An alert that has gone stale in the last run keeps its state from the run before,
-            // unless it has been delivered since.
-            let was_muted =
-                entry.is_stale(stopped_at) && unmuted_routes(entry.alert.updated_at) == 0;
-            let was_inhibited = || {
+            // An alert that was stale at the stop may have been held since an earlier start. Its
+            // state of that time is not stored, so its last post stands for it. Otherwise a second
+            // restart would page for what the first one held.
+            let is_stale = entry.is_stale(stopped_at);
+            let muted_at_last_post = is_stale && unmuted_routes(entry.alert.updated_at) == 0;
+            let inhibited_at_last_post = || {
                 let at = entry.alert.updated_at;
                 let fired = |source: &Entry| {
                     source.alert.starts_at.at <= at && !source.alert.is_resolved(at)
@@ -215,18 +216,19 @@ impl State {
                 deliveries.get(&entry.nflog_hash).is_some_and(|delivered| {
                     delivered.groups >= routes
                         && firing::started_by(entry, delivered.last_at)
-                        && (!was_muted || delivered.last_at > entry.alert.updated_at)
+                        && (!muted_at_last_post || delivered.last_at > entry.alert.updated_at)
                 })
             };
+            // The stop comes first. The last post counts only if nothing was delivered since.
             if sources.inhibited_by(labels).is_some() {
                 AtStop::Inhibited
             } else if routes == 0 {
                 AtStop::Muted
             } else if was_delivered() {
                 AtStop::Delivered
-            } else if was_muted {
+            } else if muted_at_last_post {
                 AtStop::Muted
-            } else if entry.is_stale(stopped_at) && was_inhibited() {
+            } else if is_stale && inhibited_at_last_post() {
                 AtStop::Inhibited
             } else {
                 AtStop::Undelivered
