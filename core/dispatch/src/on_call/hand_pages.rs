@@ -143,9 +143,12 @@ pub(super) fn copy(
             let unmuted = cx.state.mute(route, now, selected, Vec::new()).alerts;
             let originals = unmuted.into_iter().map(|id| cx.state.alert(id));
             let originals = originals.filter(|entry| cx.state.hold(entry) != Some(Hold::Muted));
-            let copies = copies_of(&request.id, originals.collect(), &draft.comment, now);
+            let mut copies = copies_of(&request.id, originals.collect(), &draft.comment, now);
             if copies.is_empty() {
                 return Err(EscalationError::Muted);
+            }
+            for copy in &mut copies {
+                copies::trace_original(cx.records, copy);
             }
             request.store(cx, copies).map_err(EscalationError::Page)?
         }

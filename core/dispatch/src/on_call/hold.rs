@@ -17,6 +17,9 @@ use crate::{
 /// step has opened, and the person needs time to see that.
 const LINGER_TIME: Duration = Duration::from_secs(3600);
 
+/// How long an alert is held only so that its copies stay.
+const SHORTEST_HOLD: Duration = Duration::from_millis(100);
+
 /// How often an alert checks whether this member has the state of its peers, and may send steps.
 const READINESS_RECHECK: Duration = Duration::from_secs(1);
 
@@ -40,19 +43,24 @@ pub fn next_check(
     let routes = entry.routes.iter().map(|route| config.tree.route(*route));
     let mut routes = Vec::from_iter(routes.filter(|route| first_round(cx, route, entry).is_some()));
     let stage = post.check.stage;
-    if routes.is_empty() || (stage == Stage::New && was_notified_before(cx, &routes, entry, post)) {
+    if routes.is_empty() {
         return None;
+    }
+    let first_check = entry.valid_until() - CHECK_LEAD;
+    if stage == Stage::New && was_notified_before(cx, &routes, entry, post) {
+        // A peer at which the earlier post lingers takes this one for a new firing, and will say
+        // so.
+        return (cx.has_peers() && now < first_check).then_some(Check { at: first_check, stage });
     }
     if stage == Stage::New && !cx.is_synced {
         return Some(Check { at: now + READINESS_RECHECK, stage });
     }
-    let first_check = entry.valid_until() - CHECK_LEAD;
     if matches!(stage, Stage::New | Stage::Valid) && now < first_check {
         return Some(Check { at: first_check, stage: Stage::Valid });
     }
 
     if cx.records.acknowledgements().covers(entry.nflog_hash, now) {
-        return None;
+        return after_reaction(cx, entry);
     }
     routes.retain(|route| {
         let count = cx.records.count(&route.receiver, entry.nflog_hash).unwrap_or_default();
@@ -61,10 +69,9 @@ pub fn next_check(
     routes
         .retain(|route| !cx.state.mute(route, now, Vec::from([id]), Vec::new()).alerts.is_empty());
     if routes.is_empty() {
-        return None;
+        return after_reaction(cx, entry);
     }
 
-    let entry = cx.state.alert(id);
     let last_step = routes.iter().filter_map(|route| last_step(cx, route, entry)).max()?;
     let may_send_steps = cx.is_synced
         && cx.state.hold(entry).is_none()
@@ -81,6 +88,17 @@ pub fn next_check(
     };
     let at = at.min(now + CHECK_INTERVAL_MAX);
     (now < at).then_some(Check { at, stage })
+}
+
+/// Returns the last check of a single post that somebody has reacted to, if it needs one.
+///
+/// Whoever pages for help usually acknowledges before the hold has begun. A copy outlasts only the
+/// end of a hold, so the alert is held for a moment. Its expiry would cancel the call for help.
+fn after_reaction(cx: &Context<'_>, entry: &Entry) -> Option<Check> {
+    let own_end = entry.alert.updated_at + cx.state.config.resolve_timeout;
+    let has_copy = || !cx.records.hand_pages().with_copy_of(entry.nflog_hash).is_empty();
+    let last = Check { at: own_end + SHORTEST_HOLD, stage: Stage::Held };
+    (cx.state.now.wall <= own_end && has_copy()).then_some(last)
 }
 
 /// Returns the `after` of the last step in the first round of an alert's escalations on a route.

@@ -51,11 +51,7 @@ impl Replacements {
         // By then a flush has seen both the end and the start, whichever came first.
         let memory = route.group_interval * 2 + route.group_wait + POST_SPREAD;
         let entries = || flush.alerts.iter().map(|id| state.alert(*id));
-        let has_ended = |entry: &&Entry| {
-            // The end of a single post's hold says nothing about the cause of the alert.
-            entry.alert.is_resolved(now) && !entry.was_held(state.config.resolve_timeout)
-        };
-        for entry in entries().filter(has_ended) {
+        for entry in entries().filter(|entry| entry.alert.is_resolved(now)) {
             if let Some(old) = Unattended::of(state, records, flush, entry)
                 && let Some(at) = old.ended_at.filter(|_| old.count.since.is_none())
             {

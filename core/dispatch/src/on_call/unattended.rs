@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use campana_base::time::Timestamp;
 use campana_model::{
-    alert::{Entry, firing::POST_SPREAD},
+    alert::{Entry, Watch, firing::POST_SPREAD},
     on_call::{
         Escalation, OnCallStore, Per,
         escalation::{Count, GroupStart, MovedStart},
@@ -48,9 +48,15 @@ impl Unattended {
         state: &StateRef<'_>,
         records: &OnCallStore,
         flush: &Flush<'_>,
-        Entry { alert, nflog_hash: hash, .. }: &Entry,
+        entry: &Entry,
     ) -> Option<Self> {
-        let (now, hash) = (state.now.wall, *hash);
+        let (now, hash, alert) = (state.now.wall, entry.nflog_hash, &entry.alert);
+        // A single post that has had all its steps would give them to each new alert at once.
+        if entry.watch == Watch::Lingering
+            || (alert.is_resolved(now) && entry.was_held(state.config.resolve_timeout))
+        {
+            return None;
+        }
         let count = records.count(&flush.route.receiver, hash)?;
         let (since, ended_at) = match (count.since, count.ended_since.zip(count.end)) {
             (Some(since), _) => (since, alert.is_resolved(now).then_some(alert.ends_at.at)),

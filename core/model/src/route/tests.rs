@@ -183,7 +183,7 @@ fn only_some_options_are_inherited() {
             ],
         )
     });
-    let [root, first, below, second] = &tree.nodes[..] else { panic!("four routes") };
+    let [root, first, below, second] = tree.iter().as_slice() else { panic!("four routes") };
     assert_eq!((&*root.key, &*root.path), ("{}", "{}"));
     assert_eq!((root.parent, below.parent), (None, Some(first.id)));
     assert_eq!(root.children, [first.id, second.id]);

@@ -32,6 +32,7 @@ fn upgraded(status: u16, prepare: fn(&mut Rig)) -> (Rig, String) {
     old.until(4000);
     old.world.status = status;
     old.until(6000);
+    prepare(&mut old);
     let mut saved = persist::decode(&old.engine.state_to_save(old.now, 0).encode()).expect("valid");
     let key = nflog::Key {
         group_key: "campana/responder".into(),
@@ -43,8 +44,7 @@ fn upgraded(status: u16, prepare: fn(&mut Rig)) -> (Rig, String) {
     let fields = [("format", 1), ("added", at(5000).wall.as_nanos())];
     record.receiver_data.extend(fields.map(|(name, value)| (name.into(), Value::Int(value))));
     saved.nflog.push((key, record));
-    let mut new = Rig::with(FILES, saved, 7000);
-    prepare(&mut new);
+    let new = Rig::with(FILES, saved, 7000);
     let (_, request) = &old.world.sent[1];
     (new, request.clone())
 }

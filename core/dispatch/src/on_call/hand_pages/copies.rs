@@ -13,6 +13,7 @@ use campana_model::{
         HandPage, OnCallStore, Per,
         hand_page::{Original, PageAlert, PageEnd, PageEndCause},
     },
+    page_label,
     route::Route,
 };
 
@@ -31,10 +32,13 @@ pub(in crate::on_call) fn on_resolved(
         let pages = records.hand_pages().with_copy_of(entry.nflog_hash);
         let Some(end) = End::of(&entry.alert, now).filter(|_| !pages.is_empty()) else { continue };
         // Whoever asks for help acknowledges a single post, which ends its hold and not its cause.
-        if end.cause == Cause::Expired && entry.was_held(state.config.resolve_timeout) {
+        // Likewise, whoever forwards a page then resolves their own.
+        if (end.cause == Cause::Expired && entry.was_held(state.config.resolve_timeout))
+            || page_label::is_page(&entry.alert.labels)
+        {
             continue;
         }
-        let successor = replacement(state, entry, end).map(|new| Original::of(new, now));
+        let latest = replacement(state, entry, end);
         let cause = match end.cause {
             Cause::Expired => PageEndCause::OriginalExpired,
             Cause::Resolved | Cause::Restarted | Cause::Released => PageEndCause::OriginalResolved,
@@ -48,8 +52,12 @@ pub(in crate::on_call) fn on_resolved(
         for page in pages.into_iter().filter(|page| page.alerts.iter().any(is_ended)) {
             let page = changed.entry(page.id.clone()).or_insert_with(|| HandPage::clone(page));
             for copy in page.alerts.iter_mut().filter(|copy| is_ended(copy)) {
-                match successor {
-                    Some(_) => copy.original = successor,
+                // An alert that already fired beside the original has a cause of its own.
+                let is_later = |new: &&Entry| {
+                    copy.original.is_some_and(|own| own.fired_at < firing::start(&new.alert))
+                };
+                match latest.filter(is_later) {
+                    Some(new) => copy.original = Some(Original::of(new, now)),
                     None => copy.recorded_end = Some(PageEnd { at: now, cause: cause.clone() }),
                 }
             }
@@ -60,8 +68,8 @@ pub(in crate::on_call) fn on_resolved(
     }
 }
 
-/// Returns a firing alert that replaces an `old` one in one of its groups, unless `per: alert` says
-/// that its alerts have nothing to do with each other.
+/// Returns the latest firing alert that replaces an `old` one in one of its groups, unless `per:
+/// alert` says that its alerts have nothing to do with each other.
 fn replacement<'a>(state: &'a StateRef<'_>, old: &Entry, end: End) -> Option<&'a Entry> {
     let labels = &old.alert.labels;
     let is_per_alert = |route: &Route| {
@@ -70,9 +78,7 @@ fn replacement<'a>(state: &'a StateRef<'_>, old: &Entry, end: End) -> Option<&'a
         matching.next().is_some_and(|first| is_explicit(first.per))
             && matching.all(|other| is_explicit(other.per))
     };
-    // The copies in a page begin together, and none of them replaces another.
-    let routes = old.routes.iter().filter(|id| !state.config.tree.is_for_pages(**id));
-    let routes = routes.map(|id| state.config.tree.route(*id));
+    let routes = old.routes.iter().map(|id| state.config.tree.route(*id));
     routes.filter(|route| !is_per_alert(route)).find_map(|route| {
         let members = state.members(state.groups.look_up(route, labels)?);
         let replaces = |new: &&Entry| {
@@ -83,6 +89,15 @@ fn replacement<'a>(state: &'a StateRef<'_>, old: &Entry, end: End) -> Option<&'a
         let candidates = members.iter().map(|id| state.alert(*id)).filter(replaces);
         candidates.max_by_key(|new| (firing::start(&new.alert), new.fingerprint))
     })
+}
+
+/// Lets the copy of a copy end with the sender's alert.
+pub(super) fn trace_original(records: &OnCallStore, copy: &mut PageAlert) {
+    let of_sender = copy.original.and_then(|Original { hash, .. }| {
+        let page = records.hand_pages().of_alert(hash)?;
+        page.alerts.iter().find(|alert| alert.hash == hash)?.original
+    });
+    copy.original = of_sender.or(copy.original);
 }
 
 /// Takes back the end of a copy if its original has expired only at a peer, and has fired here

@@ -146,7 +146,10 @@ fn the_timer_of_a_replaced_alert_is_read_and_written() {
     let [since, own] = [2, 3].map(Timestamp::from_nanos);
     let content = read("campana/escalation", "000000000000000a", &times, &[]);
     let replaced = Some(GroupStart { since, own, moved: None });
-    assert_eq!(content, Content::Count(Count { replaced, ..Count::default() }));
+    assert_eq!(
+        content,
+        Content::Count(Count { not_before: Timestamp::EPOCH, replaced, ..Count::default() })
+    );
 }
 
 #[test]

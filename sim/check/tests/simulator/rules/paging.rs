@@ -129,11 +129,11 @@ impl Test {
 fn a_receiver_is_paged_at_once_and_gets_repeats_and_the_resolution() {
     for (members, member) in [(1, 0), (3, 0), (3, 2)] {
         for (receiver, channel) in [("network", "max"), ("vendor", "vendor")] {
-            let mut test = firing(members, &[("60s}", "60s, repeat_interval: 5m}")]);
+            let mut test = firing(members, &[("60s}", "60s, repeat_interval: 290s}")]);
             assert_eq!(test.page_at(20.0, member, receiver)["receiver"], receiver);
             test.post_at(400.0, "A/a", 0.0, 400.0);
             test.until(500.0);
-            test.assert_delivered(channel, &[(20, FIRING), (380, FIRING), (421, RESOLVED)]);
+            test.assert_delivered(channel, &[(20, FIRING), (320, FIRING), (421, RESOLVED)]);
             assert_eq!(test.alerts("chat"), [FIRING, FIRING, RESOLVED]);
         }
     }
@@ -178,18 +178,56 @@ fn a_copy_follows_a_replacement_unless_the_escalation_is_per_alert() {
 }
 
 #[test]
+fn a_copy_follows_no_alert_that_fired_before_the_page() {
+    let mut test = firing(1, &[]);
+    test.post_at(5.0, "A/b", 5.0, DAY);
+    test.until(20.0);
+    let matchers = json!([{"name": "instance", "value": "a", "isRegex": false}]);
+    let body = json!({"matchers": matchers, "createdBy": "ann", "receiver": "vendor"});
+    assert_eq!(test.send(0, "POST", ESCALATE, &body.to_string()).0, 200);
+    test.post_at(40.0, "A/a", 0.0, 40.0);
+    test.until(HOUR);
+    assert_eq!(test.signs("vendor"), "+20 -61");
+}
+
+#[test]
 fn a_copy_outlasts_the_hold_of_a_single_post_but_not_an_expiry() {
-    for (name, expected) in [("Steps", "+20"), ("NoSteps", "+20 -301")] {
+    // The asker acknowledges before the hold would begin, or during it.
+    for (name, acknowledged_at, expected) in
+        [("Steps", 30.0, "+20"), ("Steps", 400.0, "+20"), ("NoSteps", 30.0, "+20 -301")]
+    {
         let mut test = firing(1, &[]);
         test.post_untimed(0.0, &[0], &format!("{name}/a"));
         test.until(20.0);
         let matchers = json!([{"name": "alertname", "value": name, "isRegex": false}]);
         let body = json!({"matchers": matchers, "createdBy": "ann", "receiver": "vendor"});
         assert_eq!(test.send(0, "POST", ESCALATE, &body.to_string()).0, 200);
-        test.select_at(400.0, ACKNOWLEDGE, "ann", ("alertname", "Steps"));
+        test.select_at(acknowledged_at, ACKNOWLEDGE, "ann", ("alertname", ".*Steps"));
         test.until(HOUR);
         assert!(test.alerts("chat").contains(&format!("-{name}/a")));
-        assert_eq!(test.signs("vendor"), expected, "{name}");
+        assert_eq!(test.signs("vendor"), expected, "{name} {acknowledged_at}");
+    }
+}
+
+#[test]
+fn a_forwarded_page_outlasts_the_first_and_ends_with_the_same_original() {
+    for (is_text, expected) in [(true, "+30"), (false, "+30 -1021")] {
+        let mut test = firing(1, &[]);
+        if is_text {
+            test.page_text_at(20.0, 0, "network", "help");
+        } else {
+            test.page_at(20.0, 0, "network");
+        }
+        test.until(30.0);
+        let (_, pages) = test.send(0, "GET", "/api/v2/pages", "");
+        let first = pages[0]["id"].as_str().expect("an ID");
+        let matchers = json!([{"name": "campana_page", "value": first, "isRegex": false}]);
+        let body = json!({"matchers": matchers, "createdBy": "max", "receiver": "vendor"});
+        assert_eq!(test.send(0, "POST", ESCALATE, &body.to_string()).0, 200);
+        assert_eq!(test.send(0, "DELETE", &format!("/api/v2/pages/{first}"), "").0, 200);
+        test.post_at(1000.0, "A/a", 0.0, 1000.0);
+        test.until(HOUR);
+        assert_eq!(test.signs("vendor"), expected);
     }
 }
 
@@ -533,7 +571,7 @@ fn the_message_the_web_ui_and_history_name_the_request() {
     let form = "/acknowledge?filter=alertname%3DA&action=escalate";
     assert!(visible(&test.page(0, form)).contains("network: max (on call)"));
     let chosen = test.page(0, &format!("{form}&to=network"));
-    assert!(visible(&chosen).contains("Escalate now to max (on call)"), "{chosen}");
+    assert!(visible(&chosen).contains("Page max (on call) now"), "{chosen}");
     assert!(chosen.contains(r#"name="receiver" value="network""#), "{chosen}");
 
     assert_eq!(test.page_at(20.0, 0, "network")["person"], "max");
@@ -541,9 +579,9 @@ fn the_message_the_web_ui_and_history_name_the_request() {
     let sent = &test.fleet.world.receivers().received("max")[0];
     assert!(String::from_utf8_lossy(&sent.body).contains("Escalated by ann: the switch"));
     let list = visible(&test.page(0, "/"));
-    assert!(list.contains("max (on call)") && list.contains("escalated by ann"), "{list}");
-    let link = visible(&test.page(0, "/acknowledge?filter=alertname%3DA&receiver=max"));
-    assert!(link.contains("Escalated to network by ann") && !link.contains("another receiver"));
+    assert!(list.contains("max (on call)") && list.contains("Page from ann to network"), "{list}");
+    let link = visible(&test.page(0, "/acknowledge?filter=campana_page%3D~.%2B&receiver=max"));
+    assert!(link.contains("from ann to network") && !link.contains("another receiver"), "{link}");
     let events = test.get("/api/v2/history");
     assert!(events.contains(r#""receiver":"network","createdBy":"ann""#), "{events}");
     assert!(events.contains(r#""selectedBy":"network""#), "{events}");

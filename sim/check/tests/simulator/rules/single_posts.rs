@@ -180,7 +180,9 @@ fn a_second_post_during_the_hold_keeps_it_and_the_timer() {
             test.start(0);
         }
         test.until(2.0 * HOUR);
-        test.assert_delivered("lead", &[(1201, "+A/a"), (4801, "-A/a")]);
+        // A start shifts the flushes.
+        let resolved_at = if restarts { 4830 } else { 4801 };
+        test.assert_delivered("lead", &[(1201, "+A/a"), (resolved_at, "-A/a")]);
         assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"]);
     }
 }
@@ -195,6 +197,17 @@ fn a_post_after_the_last_step_pages_and_escalates_as_a_new_firing() {
         test.assert_delivered("pager", &[(1, "+A/a"), (2001, "+A/a")]);
         test.assert_delivered("phone", &[(601, "+A/a"), (2601, "+A/a")]);
         test.assert_delivered("lead", &[(1201, "+A/a"), (3201, "+A/a")]);
+    }
+}
+
+#[test]
+fn a_post_after_the_last_step_is_held_by_a_member_that_has_missed_the_first() {
+    for first_at in [0, 1] {
+        let mut test = start(2);
+        test.post_untimed(0.0, &[first_at], "A/a");
+        test.post_untimed(2000.0, &[0, 1], "A/a");
+        test.until(HOUR);
+        assert_eq!(test.alerts("lead"), ["+A/a", "+A/a"], "{first_at}");
     }
 }
 
@@ -214,6 +227,21 @@ fn after_its_last_step_it_neither_repeats_nor_inhibits() {
         test.until(2.0 * HOUR);
         assert_eq!(test.alerts("pager"), ["+A/a", "+Info/a", "-Info/a", "-A/a"], "{restarts}");
         assert_eq!(test.alerts("lead"), ["+A/a", "-A/a"], "{restarts}");
+    }
+}
+
+#[test]
+fn after_its_last_step_it_shares_its_timer_with_no_alert_of_its_group() {
+    let files = escalating("", "", STEPS).replace("steps:", "per: group, steps:");
+    // The second alert begins within the hour, and at its end.
+    for (posted_at, step_at) in [(2000.0, 2641), (4790.0, 5401)] {
+        let mut test = Test::new(1, &files, &[]);
+        test.post_untimed(0.0, &[0], "A/a");
+        test.post_untimed(posted_at, &[0], "A/b");
+        test.until(2.0 * HOUR);
+        let mut steps = test.delivered("phone").into_iter();
+        let first = steps.find(|(_, alerts)| alerts.contains("+A/b"));
+        assert_eq!(first.map(|(at, _)| at), Some(step_at));
     }
 }
 
