@@ -312,6 +312,11 @@ fn receiver_list(
             continue;
         };
         let due = cx.view.next_notification(why, (group, receiver), forecast);
+        let next = forecast.and_then(|forecast| {
+            let mut predicted = forecast.first.iter();
+            predicted.find(|next| next.group_key == group.key && next.receiver == *receiver)
+        });
+        let then = if next.is_some_and(|next| next.firing == 0) { "of its end" } else { "again" };
         let (class, icon, text) = match &status {
             DeliveryStatus::Failing(since) => {
                 let health = cx.view.health.iter().find(|(slot, health)| {
@@ -348,7 +353,7 @@ fn receiver_list(
                 html! {
                     "notified at " (cx.time(*at))
                     @if let Some(due) = due {
-                        span.soft { ", and again at " (cx.time(due)) " if nothing changes" }
+                        span.soft { ", and " (then) " at " (cx.time(due)) " if nothing changes" }
                     }
                 },
             ),
