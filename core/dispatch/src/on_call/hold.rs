@@ -64,10 +64,12 @@ pub fn next_check(
     }
     routes.retain(|route| {
         let count = cx.records.count(&route.receiver, entry.nflog_hash).unwrap_or_default();
-        count.since.is_some() || !has_ended_at_peer(entry, count)
+        // After the last step, any end at a peer counts. A new count would send all steps again.
+        count.since.is_some() || !(stage == Stage::Lingering || has_ended_at_peer(entry, count))
     });
     routes
         .retain(|route| !cx.state.mute(route, now, Vec::from([id]), Vec::new()).alerts.is_empty());
+    let entry = cx.state.alert(id);
     if routes.is_empty() {
         return after_reaction(cx, entry);
     }

@@ -2,9 +2,13 @@
 //!
 //! Such a service pages only when an incident opens. A step therefore opens one of its own if the
 //! current incident has its alert already, or if another receiver of the group uses the same key.
+//! So does a single post that is posted again while the incident of its last firing is kept open.
 
-use campana_integrations::{Incidents, Job};
-use campana_model::nflog::{Key, Notified, hashes::has};
+use campana_integrations::{Incidents, Job, NotificationAlert};
+use campana_model::{
+    alert::{Watch, firing::Cause},
+    nflog::{Key, Notified, hashes::has},
+};
 
 use super::draft::Draft;
 use crate::{context::Context, delivery::Plan};
@@ -25,6 +29,10 @@ pub(crate) fn after(
     let stored = entry
         .and_then(|entry| Incidents::read(&entry.data))
         .filter(|incidents| incidents.has_numbered() || !draft.has_new_destination);
+    let mut due = plan.notification.alerts.iter().filter(|copy| has(&draft.pending, copy.hash));
+    if entry.is_some_and(|entry| due.any(|copy| is_reposted(cx, entry, copy))) {
+        return Some(stored.unwrap_or(Incidents::GROUP_KEY).and_another());
+    }
     let has_incident = |entry: &&Notified| {
         stored.is_some() || (!entry.firing.is_empty() && !draft.has_new_destination)
     };
@@ -43,6 +51,19 @@ pub(crate) fn after(
     } else {
         stored
     }
+}
+
+/// Returns whether a single post has begun a new firing while `entry` has the earlier one. After a
+/// flap, in contrast, the open incident is still about the same problem.
+fn is_reposted(cx: &Context<'_>, entry: &Notified, copy: &NotificationAlert) -> bool {
+    let has_earlier = entry.is_unconfirmed(copy.hash) && entry.was_delivered(copy.hash);
+    has_earlier
+        && cx.state.find(copy).map(|id| cx.state.alert(id)).is_some_and(|stored| {
+            let routes = stored.routes.iter().map(|id| cx.state.config.tree.route(*id));
+            let mut ends =
+                routes.filter_map(|route| cx.records.count(&route.receiver, copy.hash)?.end);
+            stored.watch == Watch::SinglePost && ends.any(|end| end.cause == Cause::Restarted)
+        })
 }
 
 /// Returns whether another receiver has notified the same account of the group, or is about to.

@@ -93,6 +93,26 @@ fn each_round_opens_an_incident_and_the_eleventh_resolves_the_oldest() {
 }
 
 #[test]
+fn a_post_after_the_last_step_opens_an_incident_and_a_flap_does_not() {
+    let steps = "steps: [{after: 10m, receiver: urgent}]";
+    for (members, is_flap, expected) in
+        [(&[0][..], false, "+0+1+2"), (&[0, 1, 2], false, "+0+1+2"), (&[0], true, "+0+1")]
+    {
+        let mut test = Test::new(members.len() as u32, &escalating(SYSTEMS[0], "a", steps), &[]);
+        test.post_untimed(0.0, members, "A/a");
+        if is_flap {
+            test.post_at(2002.0, "A/a", 0.0, 2002.0);
+        }
+        test.post_untimed(2003.0, members, "A/a");
+        test.until(2200.0);
+        let mut opened = events(&test);
+        opened.sort();
+        opened.dedup();
+        assert_eq!(opened.concat(), expected, "{members:?} {is_flap}");
+    }
+}
+
+#[test]
 fn retries_and_further_alerts_go_to_the_incident_of_their_step() {
     let steps = "steps: [{after: 100s, receiver: urgent}]";
     let mut test = firing(1, &escalating(SYSTEMS[0], "a", steps));
