@@ -41,7 +41,7 @@ fn paged(handoff: Option<f64>) -> Schedule {
     let mut schedule = server(240.0);
     add_alert(&mut schedule, &[Span::new(100.0, 900.0)], &Sender::prometheus(0..1));
     let page = Page { at: 200.0, ..Page::default() };
-    let answered = Page { answer: Some((0, Span::new(220.0, 420.0))), ..page.clone() };
+    let answered = Page { answer: Some((0, Span::new(220.0, 420.0))), ..page };
     let pages = vec![
         page.clone(),
         answered.clone(),
