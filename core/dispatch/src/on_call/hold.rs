@@ -5,7 +5,11 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use campana_base::{id::AlertId, time::Timestamp};
-use campana_model::{alert::Entry, on_call::DueStep, route::Route};
+use campana_model::{
+    alert::{Entry, firing::Cause},
+    on_call::{DueStep, escalation::Count},
+    route::Route,
+};
 
 use super::counts::has_ended_at_peer;
 use crate::{
@@ -62,10 +66,14 @@ pub fn next_check(
     if cx.records.acknowledgements().covers(entry.nflog_hash, now) {
         return after_reaction(cx, entry);
     }
+    let count_on =
+        |route: &Route| cx.records.count(&route.receiver, entry.nflog_hash).unwrap_or_default();
+    let interruption = routes.iter().filter_map(|route| interruption(count_on(route), post)).max();
     routes.retain(|route| {
-        let count = cx.records.count(&route.receiver, entry.nflog_hash).unwrap_or_default();
-        // After the last step, any end at a peer counts. A new count would send all steps again.
-        count.since.is_some() || !(stage == Stage::Lingering || has_ended_at_peer(entry, count))
+        let count = count_on(route);
+        count.since.is_some()
+            || interruption == Some(Interruption::RepostedAtPeer)
+            || !has_ended_at_peer(entry, count)
     });
     routes
         .retain(|route| !cx.state.mute(route, now, Vec::from([id]), Vec::new()).alerts.is_empty());
@@ -75,6 +83,10 @@ pub fn next_check(
     }
 
     let last_step = routes.iter().filter_map(|route| last_step(cx, route, entry)).max()?;
+    // The count has begun again after the last step, and would send all steps a second time.
+    if stage == Stage::Lingering && now < last_step && interruption == Some(Interruption::Stopped) {
+        return None;
+    }
     let may_send_steps = cx.is_synced
         && cx.state.hold(entry).is_none()
         && cx.state.groups.start_at() <= cx.state.now.instant;
@@ -90,6 +102,24 @@ pub fn next_check(
     };
     let at = at.min(now + CHECK_INTERVAL_MAX);
     (now < at).then_some(Check { at, stage })
+}
+
+/// What has happened to the count of a single post since it was posted.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Interruption {
+    /// A mute, or an end at a peer, has stopped it.
+    Stopped,
+    /// A post that this member has missed has begun a new firing. The alert is held for that one.
+    RepostedAtPeer,
+}
+
+fn interruption(count: Count, post: &SinglePost) -> Option<Interruption> {
+    let is_later = |at: Timestamp| at > post.posted_at + SAME_POST_WITHIN;
+    match count.end.filter(|end| is_later(end.seen_at)) {
+        Some(end) if end.cause == Cause::Restarted => Some(Interruption::RepostedAtPeer),
+        Some(_) => Some(Interruption::Stopped),
+        None => is_later(count.not_before).then_some(Interruption::Stopped),
+    }
 }
 
 /// Returns the last check of a single post that somebody has reacted to, if it needs one.

@@ -5,7 +5,7 @@ use alloc::{collections::BTreeMap, sync::Arc};
 use campana_base::id::AlertId;
 use campana_model::{
     alert::{
-        Entry,
+        Entry, Mark,
         firing::{self, Cause, End},
     },
     nflog::notified::next,
@@ -68,7 +68,7 @@ pub(in crate::on_call) fn on_resolved(
     }
 }
 
-/// Returns the latest firing alert that replaces an `old` one in one of its groups, unless `per:
+/// Returns the latest unmuted alert that replaces an `old` one in one of its groups, unless `per:
 /// alert` says that its alerts have nothing to do with each other.
 fn replacement<'a>(state: &'a StateRef<'_>, old: &Entry, end: End) -> Option<&'a Entry> {
     let labels = &old.alert.labels;
@@ -84,6 +84,7 @@ fn replacement<'a>(state: &'a StateRef<'_>, old: &Entry, end: End) -> Option<&'a
         let replaces = |new: &&Entry| {
             window(route, end.at).contains(&firing::start(&new.alert))
                 && !new.alert.is_resolved(state.now.wall)
+                && new.mark != Mark::Suppressed
                 && new.alert.labels.get("alertname") == labels.get("alertname")
         };
         let candidates = members.iter().map(|id| state.alert(*id)).filter(replaces);

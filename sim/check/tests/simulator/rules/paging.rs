@@ -191,6 +191,17 @@ fn a_copy_follows_no_alert_that_fired_before_the_page() {
 }
 
 #[test]
+fn a_copy_follows_no_silenced_alert() {
+    let mut test = firing(1, &[]);
+    test.page_at(20.0, 0, "vendor");
+    test.fleet.silence(0, "A", HOUR).expect("it is valid");
+    test.post_at(30.0, "A/b", 30.0, DAY);
+    test.post_at(40.0, "A/a", 0.0, 40.0);
+    test.until(1000.0);
+    assert_eq!(test.signs("vendor"), "+20 -61");
+}
+
+#[test]
 fn a_copy_outlasts_the_hold_of_a_single_post_but_not_an_expiry() {
     // The asker acknowledges before the hold would begin, or during it.
     for (name, acknowledged_at, expected) in

@@ -212,6 +212,28 @@ fn a_post_after_the_last_step_is_held_by_a_member_that_has_missed_the_first() {
 }
 
 #[test]
+fn a_member_that_has_missed_the_post_after_the_last_step_does_not_resolve_it() {
+    let files = escalating("", "", STEPS).replace("group_wait: 1s", "group_wait: 90s");
+    for posted_to in [0, 1] {
+        let mut test = Test::new(2, &files, &[]);
+        test.post_untimed(0.0, &[0, 1], "A/a");
+        test.post_untimed(2000.0, &[posted_to], "A/a");
+        test.until(HOUR);
+        assert_eq!(test.alerts("lead"), ["+A/a", "+A/a"], "{posted_to}");
+    }
+}
+
+#[test]
+fn after_its_last_step_a_short_silence_does_not_escalate_it_again() {
+    let mut test = start(1);
+    test.post_untimed(0.0, &[0], "A/a");
+    test.until(1510.0);
+    test.fleet.silence(0, "A", 10.0).expect("it is valid");
+    test.until(3.0 * HOUR);
+    assert_eq!(test.alerts("phone"), ["+A/a", "-A/a"]);
+}
+
+#[test]
 fn after_its_last_step_it_neither_repeats_nor_inhibits() {
     let rule =
         "inhibit_rules: [{source_matchers: [alertname=A], target_matchers: [alertname=Info]}]\n";
