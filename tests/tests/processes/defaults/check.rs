@@ -55,7 +55,10 @@ fn a_server_only_warns_of_settings_that_notify_nobody(executable: &Path) {
         ),
         (&escalation("receiver: db, matchers: [team=web]"), "can match this escalation"),
         (&escalation("receiver: db, matchers: [a=b, a=c]"), "can match this escalation"),
-        (&(escalation("receiver: x") + "\nreceivers: [{name: x}]"), "never starts"),
+        (
+            &(escalation("receiver: x") + "\nreceivers: [{name: x}]"),
+            "starts only for pages by hand",
+        ),
         ("heartbeats: [{name: job}]", "heartbeat notifies nobody"),
         ("receivers: [{name: db, on_failure: {receiver: none}}]", "fallback notifies nobody"),
         (&schedule("UTC", "bare"), "so it notifies nobody"),

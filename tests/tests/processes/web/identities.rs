@@ -137,13 +137,13 @@ pub(super) fn only_whole_names_match(name: &'static str) {
     };
     let (wiki, ops) = ("CN=admins,OU=Wiki", "CN=Grün,OU=Ops");
     assert_eq!(whoami("张伟", wiki), json!([[], [wiki], 2]));
-    assert_eq!(whoami("CN=Jörg,O=x", &format!("db,{ops}")), json!([[ops], ["db"], 10]));
+    assert_eq!(whoami("CN=Jörg,O=x", &format!("db,{ops}")), json!([[ops], ["db"], 11]));
     assert_eq!(status(&program, "GET /", ""), 401);
     let proxy = PROXY.replace('}', ", groups_separator: ';'}");
     rules[0] = &proxy;
     write_rules(&test, &rules);
     assert_eq!(status(&program, "POST /-/reload", ""), 200);
-    assert_eq!(whoami("ann", &format!("{wiki}; {ops}")), json!([[ops], [wiki], 10]));
+    assert_eq!(whoami("ann", &format!("{wiki}; {ops}")), json!([[ops], [wiki], 11]));
     test.write("http.yml", "http_headers: {X-User: {values: [ann]}, X-Groups: {values: [a;b]}}");
     let url = format!("--alertmanager.url={}", program.url());
     let shown = ctl(&test.directory, &[&url, "--http.config.file=http.yml", "whoami"]).success();
