@@ -64,19 +64,21 @@ impl Replacements {
         if self.ended.is_empty() {
             return;
         }
-        for entry in entries().filter(|entry| !entry.alert.is_resolved(now)) {
-            let start = firing::start(&entry.alert);
+        let is_recent = |entry: &&Entry| {
+            !entry.alert.is_resolved(now) && now <= firing::start(&entry.alert) + memory
+        };
+        for entry in entries().filter(is_recent) {
+            let Some(new) = Unattended::of(state, records, flush, entry) else { continue };
+            // Each post with only an end moves the alert's start, but not that of its count.
+            let start = firing::start(&entry.alert).min(new.own);
             let window = window(route, start);
+            // In whole seconds, as its own timer is found.
+            let seconds = second(*window.start())..=second(*window.end());
+            let has_just_ended = new.count.end.is_some_and(|end| seconds.contains(&second(end.at)));
             // An alert that has itself just ended, or was muted or acknowledged, starts again.
-            let is_new = |new: &Unattended| {
-                // In whole seconds, as its own timer is found.
-                let seconds = second(*window.start())..=second(*window.end());
-                let has_just_ended =
-                    new.count.end.is_some_and(|end| seconds.contains(&second(end.at)));
-                new.count.since == Some(new.own) && new.count.not_before <= start && !has_just_ended
-            };
-            if now <= start + memory
-                && let Some(new) = Unattended::of(state, records, flush, entry).filter(is_new)
+            if new.count.since == Some(new.own)
+                && new.count.not_before <= start
+                && !has_just_ended
                 && let Some(timer) = self.furthest(kind(state, route, group_key, entry), &window)
                 && let Some(count) = new.take_over(Per::Replacement, timer)
             {

@@ -377,8 +377,10 @@ impl Rules<'_> {
     /// Returns whether the destination has got an alert's current firing under a former group key
     /// or receiver name. Its page then only renews that, and is pointless once the alert is over.
     fn is_inherited(&self, copy: &NotificationAlert) -> bool {
-        let start = firing::earliest_start(&copy.alert);
-        self.entry.is_some_and(|entry| entry.inherited_at(copy.hash) >= Some(start))
+        // An alert that is posted with only an end gets that as its start too, which says nothing.
+        let has_start = copy.alert.starts_at.at != copy.alert.ends_at.at;
+        let is_current = |at| !has_start || at >= firing::earliest_start(&copy.alert);
+        self.entry.and_then(|entry| entry.inherited_at(copy.hash)).is_some_and(is_current)
             && !has(self.contested, copy.hash)
             && !has(self.for_other_destination, copy.hash)
     }

@@ -242,6 +242,25 @@ fn a_page_that_only_a_new_key_has_caused_ends_with_its_alert() {
     }
 }
 
+#[test]
+fn such_a_page_also_ends_if_the_sender_gives_no_start() {
+    let post = |test: &mut Test, second, ends_at| {
+        test.until(second);
+        let labels = serde_json::json!({"alertname": "A", "instance": "a"});
+        let end = test.fleet.stamp(test.began, ends_at);
+        let body = serde_json::json!([{"labels": labels, "endsAt": end}]).to_string();
+        assert_eq!(test.send(0, "POST", "/api/v2/alerts", &body).0, 200);
+    };
+    let mut test = Test::new(1, &routed(&["chat"]), &[]);
+    post(&mut test, 0.0, DAY);
+    test.until(40.0);
+    test.set("chat", Behaviour::responds(503));
+    test.reload_at(40.0, &routed(&["chat, group_by: [instance]"]));
+    post(&mut test, 300.0, 300.0);
+    test.recover_all_at(OLD);
+    assert_eq!(test.alerts("chat"), PAGE);
+}
+
 /// Returns a configuration in which the receiver `duty` pages Ann, and Bob from second 200 on.
 fn with_team(test: &Test, routes: &[&str]) -> String {
     let from = &test.fleet.stamp(test.began, 200.0 - DAY)[..19];
