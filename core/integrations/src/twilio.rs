@@ -90,12 +90,7 @@ impl TwilioConfig {
             mode => return Err(at.fail(format!("unknown mode {mode:?}; use sms or call"))),
         };
         if self.mode == "call" {
-            let mut is_set = false;
-            at.entries(|key, value| {
-                is_set |= key == "send_resolved" && value.boolean().is_some();
-                Ok(())
-            })?;
-            self.send_resolved &= is_set;
+            self.send_resolved &= at.node.get("send_resolved").is_some_and(|own| !own.is_null());
         } else if self.detect_voicemail == Some(true) {
             return Err(
                 at.fail("detect_voicemail applies only to calls; set mode: call, or remove it")
