@@ -6,6 +6,7 @@
 
 mod access;
 mod acknowledgements;
+mod channels;
 mod escalations;
 mod heartbeats;
 mod maintenance;
@@ -19,19 +20,25 @@ mod schedules;
 mod tests;
 mod text;
 
-use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 
 pub use self::text::{SERVER_EXTENSIONS, join_extensions, keep_extensions, split_extensions};
 use self::{access::AccessKey, acknowledgements::AcknowledgementKey};
 pub(super) use self::{
+    channels::{Origins, rewrite as rewrite_channels},
     receivers::graft,
-    text::{Texts, split, tag_as_extensions_file, take_extensions_file_tag},
+    text::{Texts, is_in_extensions_file, split, tag_as_extensions_file, take_extensions_file_tag},
 };
 
 use campana_client::schema::{Context, Harm, Warning, keys};
 use campana_labels::Mode;
 use campana_model::on_call::{
-    AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Roster, Schedules,
+    AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Overrides, Schedules,
     StepTable,
 };
 use campana_yaml::{
@@ -40,6 +47,7 @@ use campana_yaml::{
 };
 
 use crate::{
+    Config,
     access::Rules,
     documents::second_document,
     hold, invisible, raw,
@@ -71,8 +79,9 @@ pub struct Extensions {
     pub skipped: Vec<String>,
     /// The escalations and `on_call` keys, by receiver.
     pub steps: StepTable,
-    /// The tagged line and the column at which each element of `receivers` begins.
-    receiver_starts: Vec<(u32, u32)>,
+    /// The path of each element of `receivers` and `channels`, by its tagged line and its column.
+    receiver_starts: BTreeMap<(u32, u32), String>,
+    origins: Arc<Origins>,
 }
 
 impl Extensions {
@@ -80,17 +89,24 @@ impl Extensions {
     /// those of the main file.
     pub(super) fn relocate(&self, problem: &mut Problem) {
         // After the merge, a receiver has its index in the main file.
-        let at = (problem.line, problem.column);
-        let index = self.receiver_starts.partition_point(|start| *start <= at).checked_sub(1);
+        let element = self.receiver_starts.range(..=(problem.line, problem.column)).next_back();
         let Some(name) = &self.file else { return };
         if !take_extensions_file_tag(problem) {
             return;
         }
         let rest = problem.path.strip_prefix("receivers[").and_then(|it| it.split_once(']'));
-        if let Some((index, (_, rest))) = index.zip(rest) {
-            problem.path = alloc::format!("receivers[{index}]{rest}");
+        if let Some(((_, element), (_, rest))) = element.zip(rest) {
+            let address = self.origins.address_at(problem);
+            problem.path = address.map_or_else(|| alloc::format!("{element}{rest}"), String::from);
         }
         *problem = other_file_problem(alloc::format!("{name}:{problem}"));
+    }
+
+    /// Gives the errors about the receivers of addresses the paths that the file has.
+    pub(super) fn relocate_errors(&self, problems: &mut Vec<Problem>) {
+        let mut own = Vec::from_iter(problems.extract_if(.., |own| is_in_extensions_file(own)));
+        relocate_all(&self.origins, &mut own);
+        problems.append(&mut own);
     }
 
     /// Returns the settings for a [fork](crate::Config::excerpt), which reads only `steps` of the
@@ -106,7 +122,7 @@ impl Extensions {
         }
     }
 
-    pub(super) const fn has_receivers(&self) -> bool {
+    pub(super) fn has_receivers(&self) -> bool {
         !self.receiver_starts.is_empty()
     }
 
@@ -114,6 +130,12 @@ impl Extensions {
     #[inline]
     pub fn has_steps(&self) -> bool {
         !self.steps.is_empty()
+    }
+
+    /// Returns whether an escalation or a contact list can follow a first notification.
+    #[inline]
+    pub const fn has_later_steps(&self) -> bool {
+        !self.escalations.is_empty() || self.schedules.has_delays()
     }
 
     /// Returns whether a receiver has steps: those of an escalation, or that of its `on_call` key.
@@ -183,14 +205,23 @@ pub(super) fn read(
             return Err([problem].into());
         }
         let Some(mut root) = root else { return Ok(File::default()) };
-        prepare(&mut root)?;
+        let origins = channels::rewrite(&mut root)?;
+        let relocated = |mut problems: Vec<Problem>| {
+            relocate_all(&origins, &mut problems);
+            problems
+        };
+        prepare(&mut root).map_err(relocated)?;
         let (log, context) = (Log::default(), Context::new(mode, directory));
-        let file = sections(&Cursor::root(&root, &log), &context)
-            .map_err(|Abort(problem)| Vec::from([*problem]))?;
+        let mut file =
+            sections(&Cursor::root(&root, &log), &context).map_err(|Abort(mut problem)| {
+                origins.blame_address(&mut problem);
+                Vec::from([*problem])
+            })?;
         let problems = log.into_inner();
         if !problems.is_empty() {
-            return Err(problems);
+            return Err(relocated(problems));
         }
+        file.settings.origins = Arc::new(origins);
         let [warnings, missed, failures] =
             [Harm::Unclear, Harm::MissesNotifications, Harm::FailsCheck]
                 .map(|least| context.warnings(least));
@@ -213,6 +244,19 @@ pub(super) fn read(
     Ok(file)
 }
 
+/// Gives the problems of addresses their paths, and reports those of a channel only once.
+pub(super) fn relocate_all(origins: &Origins, problems: &mut Vec<Problem>) {
+    let mut seen = BTreeSet::new();
+    problems.retain_mut(|problem| {
+        let is_tagged = take_extensions_file_tag(problem);
+        origins.relocate(problem);
+        if is_tagged {
+            tag_as_extensions_file(&mut problem.line);
+        }
+        seen.insert(problem.to_string())
+    });
+}
+
 keys! {
     /// The top level of the file of `--config.extensions-file`. Only campana reads it.
     pub(super) ExtensionsKey as "extensions_file" {
@@ -223,7 +267,10 @@ keys! {
         Acknowledgements = "acknowledgements": AcknowledgementKey,
         /// The receivers that are notified if nobody acknowledges an alert.
         Escalations = "escalations": [escalations::EscalationKey],
-        /// The people who can be on call, with their channels.
+        /// The accounts through which people are reached: receivers with one integration and no
+        /// recipient, which each person's address fills in.
+        Channels = "channels": [raw::receiver::ReceiverKey],
+        /// The people who can be on call, with their addresses and contact lists.
         People = "people": [schedules::PersonKey],
         /// Who is on call, and when.
         Schedules = "schedules": [schedules::ScheduleKey],
@@ -252,6 +299,7 @@ fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
                 file.settings.escalations =
                     escalations::read(&at, context, &mut file.receiver_names)?;
             }
+            ExtensionsKey::Channels => channels::check(&at, context)?,
             ExtensionsKey::People => _ = at.items(|_, at| file.schedules.read_person(&at))?,
             ExtensionsKey::Schedules => file.schedules.read_schedules(&at)?,
             ExtensionsKey::Heartbeats => file.settings.heartbeats = heartbeats::read(&at, context)?,
@@ -296,7 +344,8 @@ impl File {
         let mut skipped = optional::Skipped::default();
         self.receivers.retain(|it| it.applies(&mut skipped, &mut self.warnings, problems));
         self.new_receivers = self.receivers.iter().filter_map(|it| it.as_new()).collect();
-        let printed = receivers::merge(core::mem::take(&mut self.receivers), main, problems);
+        let additions = core::mem::take(&mut self.receivers);
+        let printed = receivers::merge(additions, self.schedules.settings(), main, problems);
         let names: BTreeSet<&str> = main.receivers.iter().map(|it| &*it.name).collect();
         skipped.remove_escalations(&mut settings.escalations, &mut self.receiver_names, &names);
         self.warnings.append(&mut skipped.warnings);
@@ -304,7 +353,12 @@ impl File {
         let required = self.receiver_names.iter().filter(|it| !it.is_optional);
         let required = required.flat_map(|it| [&it.source].into_iter().chain(&it.steps));
         self.warnings.extend(required.clone().filter_map(optional::advice));
-        let of_schedules = self.schedules.receivers.iter().map(|it| (it, ""));
+        let of_schedules = self.schedules.receivers.iter().map(|reference| {
+            let (name, _) = reference;
+            let hint =
+                "; a channel of that name exists, but reaches a person only at their address";
+            (reference, if settings.origins.has_channel(name) { hint } else { "" })
+        });
         for ((name, location), hint) in
             required.map(|it| (it, optional::hint(&it.0))).chain(of_schedules)
         {
@@ -358,10 +412,15 @@ impl File {
         }
     }
 
-    /// Warns about the rotations and people of a configuration that never get a shift.
-    pub(super) fn warn_of_shifts(&mut self, roster: Roster<'_>) {
-        let hidden = self.schedules.unused(roster, &mut self.warnings);
+    /// Warns about the rotations and people of a configuration that never get a shift, or whose
+    /// pages go to a colleague.
+    pub(super) fn warn_of_shifts(&mut self, config: &Config) {
+        let overrides = Overrides::default();
+        let hidden = self.schedules.unused(config.roster(&overrides), &mut self.warnings);
         self.fail_check(hidden);
+        let shared = self.schedules.shared_addresses(config);
+        self.warnings.extend_from_slice(&shared);
+        self.missed.extend(shared);
     }
 
     /// Adds warnings for which `check-config` fails.
@@ -371,14 +430,16 @@ impl File {
         self.failures.extend(found);
     }
 
-    /// Formats the file. Only receivers can hold secrets.
+    /// Formats the file. Only receivers can hold secrets, and channels are printed as receivers.
     fn print(&self, receivers: Vec<Out>) -> String {
         let Some(Value::Map(entries)) = self.document.as_ref().map(|it| &it.value) else {
             return String::new();
         };
         let others =
             entries.iter().filter(|(_, value)| !value.is_null()).filter_map(|(key, value)| {
-                let key = key.text().filter(|key| !matches!(*key, "receivers" | "access"))?;
+                let key = key
+                    .text()
+                    .filter(|key| !matches!(*key, "receivers" | "channels" | "access"))?;
                 Some((Key::text(key), Out::from(value)))
             });
         let receivers =

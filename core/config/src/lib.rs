@@ -55,7 +55,7 @@ mod with_settings;
 
 use alloc::{
     borrow::ToOwned as _,
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
@@ -237,9 +237,15 @@ impl Config {
 
     /// Makes the warnings about the extensions file name it.
     fn relocate_warnings(&mut self) {
-        let all = self.warnings.iter_mut().chain(&mut self.untold).chain(&mut self.lints);
-        let all = all.chain(&mut self.failures);
-        all.for_each(|Warning(problem)| self.extensions.relocate(problem));
+        for list in [&mut self.warnings, &mut self.untold, &mut self.lints, &mut self.failures] {
+            // The receivers of a channel all have its warnings.
+            let mut seen = BTreeSet::new();
+            list.retain_mut(|Warning(problem)| {
+                let is_relocated = extensions::is_in_extensions_file(problem);
+                self.extensions.relocate(problem);
+                !is_relocated || seen.insert(problem.text.clone())
+            });
+        }
     }
 
     /// Formats a warning as `FILE:LINE:COLUMN: ...`. `file` is the name of the main file.
@@ -283,6 +289,13 @@ impl Config {
     pub fn discards(&self, receiver: &str) -> bool {
         self.receiver(receiver).is_none_or(|it| it.integrations.is_empty())
             && self.extensions.schedules.target(receiver).is_none()
+    }
+
+    /// Returns whether the files give a receiver an `on_failure`.
+    #[doc(hidden)]
+    pub fn sets_on_failure(&self, receiver: &str) -> bool {
+        let on_failure = self.receiver(receiver).and_then(|own| own.on_failure.as_ref());
+        on_failure.is_some_and(|on_failure| !on_failure.is_default)
     }
 
     /// Returns the notification rate limit of a receiver, if it has one.
@@ -353,7 +366,8 @@ pub struct Receiver {
     pub resolve_muted: bool,
     /// Whether the files set `resolve_muted`.
     pub sets_resolve_muted: bool,
-    /// The fallback receiver for alerts that this receiver cannot deliver.
+    /// The fallback receiver for alerts that this receiver cannot deliver. With an `on_call` key,
+    /// the default is the fallback of its schedule.
     pub on_failure: Option<OnFailure>,
     /// Its integrations in the order in which they are built.
     pub integrations: Vec<Arc<Integration>>,
@@ -376,6 +390,8 @@ pub struct OnFailure {
     pub receiver: Arc<str>,
     /// How long the original receiver is tried before the fallback is notified.
     pub after: Duration,
+    /// Whether it is the fallback of a schedule, which gives way to any `on_failure`.
+    pub is_default: bool,
 }
 
 /// Where a configuration comes from.

@@ -5,7 +5,6 @@ use core::cell::RefCell;
 
 use campana_base::hash::config_hash;
 use campana_client::schema::{Context, Harm, join};
-use campana_model::on_call::Overrides;
 use campana_yaml::{Abort, Cursor, Log, Node, Problem};
 
 use crate::{
@@ -14,7 +13,7 @@ use crate::{
     documents::second_document,
     error::CONFIG_PROBLEMS_MAX,
     expand::{self, Expansion, References},
-    extensions::{self, Texts},
+    extensions::{self, Origins, Texts},
     invisible,
     lint::{self, SettingsLinter, Severity},
     raw, resolve,
@@ -107,8 +106,9 @@ impl Loader<'_> {
             Expansion::Placeholders => {}
             // An unset variable or a misplaced reference explains the errors that follow from it.
             Expansion::Values(_) => {
-                for (section, _, mut root) in self.documents(None) {
-                    self.prepare(&mut root, section, expansion).map_err(|all| {
+                for (section, _, mut root, origins) in self.documents(None) {
+                    self.prepare(&mut root, section, expansion).map_err(|mut all| {
+                        extensions::relocate_all(&origins, &mut all);
                         all.into_iter().map(|it| in_file(section, it)).collect::<Vec<_>>()
                     })?;
                 }
@@ -186,19 +186,24 @@ impl Loader<'_> {
         if problems.is_empty() { Ok(()) } else { Err(problems) }
     }
 
-    /// Returns the files that are valid YAML: the top-level section, the directory and the content.
-    /// `main` is the main file, if it is parsed already.
+    /// Returns the files that are valid YAML: the top-level section, the directory, the content,
+    /// and the origins of the receivers that were added to it. `main` is the main file, if it is parsed already.
     fn documents(
         &self,
         mut main: Option<Node>,
-    ) -> impl Iterator<Item = (&'static str, &str, Node)> {
+    ) -> impl Iterator<Item = (&'static str, &str, Node, Origins)> {
         let more = self.texts.extensions.as_ref().map(|(name, text)| {
             (EXTENSIONS, name.rsplit_once('/').map_or("", |(directory, _)| directory), *text)
         });
         let files = [(MAIN, self.origin.directory, self.texts.main)].into_iter().chain(more);
         files.filter_map(move |(section, directory, text)| {
-            let root = main.take().or_else(|| campana_yaml::load(&decode(text).ok()?).ok()?)?;
-            Some((section, directory, root))
+            let mut root =
+                main.take().or_else(|| campana_yaml::load(&decode(text).ok()?).ok()?)?;
+            let origins = match section {
+                EXTENSIONS => extensions::rewrite_channels(&mut root).ok()?,
+                _ => Origins::default(),
+            };
+            Some((section, directory, root, origins))
         })
     }
 
@@ -211,7 +216,7 @@ impl Loader<'_> {
         let mut returned = None;
         let linter =
             SettingsLinter { config, schema: self.schema, mode: self.rules.mode, expansion };
-        for (section, directory, mut root) in self.documents(main) {
+        for (section, directory, mut root, _) in self.documents(main) {
             self.schema.walk(&mut root, section, &mut |place, node| {
                 let new = linter.check(place, node).into_iter();
                 found.extend(new.map(|(severity, it)| (severity, in_file(section, it))));
@@ -267,7 +272,7 @@ impl Loader<'_> {
         extensions.compare(&root);
         let mut config =
             resolve::resolve(&mut file, &mut extensions, rules, context.warnings(Harm::Unclear))?;
-        extensions.warn_of_shifts(config.roster(&Overrides::default()));
+        extensions.warn_of_shifts(&config);
         config.untold = context.warnings(Harm::MissesNotifications);
         config.warnings.append(&mut extensions.warnings);
         config.untold.append(&mut extensions.missed);

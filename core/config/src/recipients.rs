@@ -167,7 +167,8 @@ fn onward<'a>(
         let path = if last.path == Path::Fallback { Path::Fallback } else { Path::OnCall };
         match when {
             When::At(roster, at) => {
-                roster.selected(last.name, at).take(1).for_each(|name| add(name, path));
+                let contacts = roster.selection(last.name, at).map_or(&[][..], |own| own.contacts);
+                contacts.iter().for_each(|contact| add(&contact.receiver, path));
             }
             When::Ever => {
                 let candidates = config.extensions().schedules.candidates(last.name);
@@ -227,8 +228,10 @@ receivers:
                 "duty Own duty",
                 "lead Step lead",
                 "ann OnCall duty",
+                "all Fallback duty",
                 "backup Fallback lead",
                 "bob Fallback lead",
+                "all Fallback lead",
             ]
         );
         for (name, is_notified, can_be) in [

@@ -17,6 +17,7 @@ use campana_labels::{Labels, Matcher, Matchers, Op};
 use campana_model::{
     inhibit,
     interval::{Intervals, TimeInterval},
+    on_call::{Person, Schedules},
     route::{Draft, GROUP_INTERVAL, GroupBy, REPEAT_INTERVAL, Tree},
 };
 use campana_yaml::{Problem, decode::SourceLocation};
@@ -66,6 +67,7 @@ pub(super) fn resolve(
     }
     if !checks.problems.is_empty() {
         checks.problems.sort_by_key(|problem| (problem.line, problem.column));
+        extensions.relocate_errors(&mut checks.problems);
         return Err(checks.problems);
     }
     checks.timing(root, (GROUP_INTERVAL, REPEAT_INTERVAL), rules.retention);
@@ -79,15 +81,17 @@ pub(super) fn resolve(
     for name in used.clone() {
         used.extend(extensions.steps.named(name).iter().map(|it| &**it));
     }
-    used.extend(extensions.schedules.people().flat_map(|it| it.via.values()).map(|it| &**it));
+    used.extend(extensions.schedules.people().flat_map(Person::receivers).map(|it| &**it));
     used.extend(extensions.schedules.iter().map(|it| &*it.fallback));
     let (by_name, mut pending) = (file.receivers_by_name(), Vec::from_iter(used.iter().copied()));
     while let Some(name) = pending.pop() {
         let fallback = fallback_chain(&by_name, name).next().map(|it| &*it.receiver);
         pending.extend(fallback.filter(|it| used.insert(it)));
     }
-    let receivers: Vec<Receiver> =
-        file.receivers.iter().map(|raw| build_receiver(raw, used.contains(&*raw.name))).collect();
+    let build = |raw: &receiver::Receiver| {
+        build_receiver(raw, &extensions.schedules, used.contains(&*raw.name))
+    };
+    let receivers = Vec::from_iter(file.receivers.iter().map(build));
     let integrations = receivers.iter().map(|receiver| (&receiver.name, &receiver.integrations));
     Ok(Config {
         outline: Arc::new(crate::outline::Outline::new(&tree, integrations)),
@@ -373,7 +377,7 @@ fn build_rule(raw: &InhibitRule) -> inhibit::Rule {
     }
 }
 
-fn build_receiver(raw: &receiver::Receiver, used: bool) -> Receiver {
+fn build_receiver(raw: &receiver::Receiver, schedules: &Schedules, used: bool) -> Receiver {
     let mut integrations = Vec::new();
     let mut next = BTreeMap::new();
     for entry in &raw.entries {
@@ -386,6 +390,11 @@ fn build_receiver(raw: &receiver::Receiver, used: bool) -> Receiver {
     let on_failure = raw.on_failure.as_ref().map(|it| OnFailure {
         receiver: Arc::from(&*it.receiver),
         after: it.after.unwrap_or(FALLBACK_AFTER),
+        is_default: false,
+    });
+    let on_failure = on_failure.or_else(|| {
+        let receiver = schedules.schedule_of(&name)?.fallback.clone();
+        Some(OnFailure { receiver, after: FALLBACK_AFTER, is_default: true })
     });
     let resolve_muted = raw.resolve_muted.unwrap_or(true);
     let sets_resolve_muted = raw.resolve_muted.is_some();

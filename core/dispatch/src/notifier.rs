@@ -38,7 +38,7 @@ pub use self::{
         report::{AcceptedReply, Report, Undelivered},
         verdict::Wait,
     },
-    stages::withdraw::resolved_muted as withdraw_resolved_muted,
+    stages::{unreached::continue_lists, withdraw::resolved_muted as withdraw_resolved_muted},
 };
 
 use campana_base::{
@@ -166,9 +166,9 @@ impl Notifier {
     pub fn poll(&mut self, cx: &mut Context<'_>, ids: &mut Ids) -> Option<Report> {
         let now = cx.state.now.instant;
         loop {
-            while let Some((receiver, since)) = cx.log.pop_newly_due() {
+            while let Some((key, since)) = cx.log.pop_newly_due() {
                 let since = now.before(cx.state.now.wall.since(since));
-                self.fallbacks.on_due(since, &receiver);
+                self.fallbacks.on_due(cx.state.config, since, &key);
             }
             if let Some(report) = self.reports.pop_front() {
                 return Some(report);

@@ -2,6 +2,7 @@
 //! keep their records in the [`OnCallStore`], which the engine publishes after each call.
 
 pub mod acknowledge;
+pub(super) mod contact_lists;
 pub(super) mod counts;
 pub mod escalate;
 mod escalator;

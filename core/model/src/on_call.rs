@@ -5,6 +5,7 @@ pub mod absence;
 pub mod acknowledgement;
 mod acknowledgements;
 mod calendar;
+mod contacts;
 mod duty;
 pub mod escalation;
 pub mod hand_page;
@@ -35,6 +36,7 @@ pub mod typed_time;
 pub use self::{
     acknowledgement::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},
     acknowledgements::Acknowledgements,
+    contacts::Selected,
     duty::Duty,
     escalation::DueStep,
     hand_page::{HandPage, PageDraft, PageError, Paged},
@@ -45,7 +47,7 @@ pub use self::{
     overrides::{Override, OverrideDraft, OverrideError, Overrides},
     reach::Reach,
     roster::{Roster, Shift},
-    schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
+    schedule::{Contact, OnCallSchedule, OnCallTarget, Person, Schedules},
     settings::{AcknowledgementSettings, Escalation, EscalationStep, Per},
     store::OnCallStore,
     typed_time::{parse_printed_time, parse_shift_time},

@@ -35,7 +35,7 @@ impl View {
     /// taken to start at the next flush of its group.
     pub fn next_step(&self, alerts: &[AlertId], now: Timestamp) -> Option<DueStep> {
         let schedule = self.schedule(now);
-        if self.config.extensions().escalations.is_empty() {
+        if !self.config.extensions().has_later_steps() {
             return None;
         }
         let source = |route| &self.config.tree.route(route).receiver;
@@ -146,7 +146,7 @@ impl View {
     /// Returns whether every integration of a step's receiver has received it in a group.
     pub(crate) fn is_step_delivered(&self, group: &Group, entry: &Entry, step: &DueStep) -> bool {
         let receivers =
-            self.roster().selected(&step.receiver, self.at.wall).chain([&step.receiver]);
+            self.roster().selected_first(&step.receiver, self.at.wall).chain([&step.receiver]);
         let log: Vec<_> = receivers.flat_map(|it| self.receiver_log(&group.key, it)).collect();
         let has = |it| escalation::is_delivered(it, entry.nflog_hash, step.due_at);
         !log.is_empty() && log.into_iter().all(|(_, it)| has(it))

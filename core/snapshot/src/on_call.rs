@@ -92,8 +92,8 @@ impl View {
             *step.receiver == *receiver && !step.is_first()
                 || self
                     .roster()
-                    .selected(&step.receiver, step.due_at.max(now))
-                    .any(|it| **it == *receiver)
+                    .contacts(&step.receiver, step.due_at.max(now))
+                    .any(|(delay, name)| delay.is_zero() && **name == *receiver)
         });
         steps
     }
@@ -110,6 +110,14 @@ impl View {
         }
         // A single post has no further round after its last step.
         steps.retain(|step| entry.watch != Watch::Lingering || step.due_at <= now);
+        // The end of a shift cancels the later entries of that person's list.
+        let roster = self.roster();
+        steps.retain(|step| {
+            step.entry.as_ref().filter(|_| now < step.due_at).is_none_or(|run| {
+                let person_at = |at| roster.paged_by(&run.step.receiver, at).person;
+                person_at(run.start.max(now)) == person_at(step.due_at)
+            })
+        });
         steps.sort_by(|a, b| (a.due_at, &a.receiver).cmp(&(b.due_at, &b.receiver)));
         steps.dedup_by(|a, b| (a.due_at, &a.receiver) == (b.due_at, &b.receiver));
         steps

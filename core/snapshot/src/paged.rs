@@ -55,7 +55,7 @@ impl Pages<'_> {
         let is_pending =
             |key: &Key| self.pending.get(key).is_some_and(|own| has(&own.alerts, hash));
         let has_alert = |key: &Key| {
-            person.via.values().any(|channel| *channel == key.receiver)
+            person.receivers().any(|channel| *channel == key.receiver)
                 && (is_logged(key) || is_pending(key))
         };
         let mut routes = Vec::new();

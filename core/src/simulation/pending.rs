@@ -19,7 +19,8 @@ pub fn groups(view: &View) -> Vec<&Group> {
     let mut muting = view.mutings(now, &mut scratch);
     let is_pending = |group: &&Group| {
         let log = view.log_entries(group);
-        let people = view.roster().selected(&view.config.tree.route(group.route).receiver, now);
+        let people =
+            view.roster().selected_first(&view.config.tree.route(group.route).receiver, now);
         let pages: Vec<_> = people.flat_map(|it| view.receiver_log(&group.key, it)).collect();
         let is_unsent = |alert: &Entry| {
             let hash = alert.nflog_hash;
@@ -46,8 +47,17 @@ pub fn steps(view: &View, with_acknowledged: bool) -> Vec<Timestamp> {
     steps.filter(|it| !it.is_repeat).map(|it| it.due_at).filter(|at| *at > now).collect()
 }
 
-/// Returns how long after a flush its notifications may still leave, `on_failure` included.
-pub fn delivery_time(config: &Config) -> Duration {
-    let fallbacks = config.receivers.iter().filter_map(|it| it.on_failure.as_ref());
-    fallbacks.fold(MARGIN, |sum, it| sum.saturating_add(it.after))
+/// Returns how long after a flush its notifications may still leave, `on_failure` included. The
+/// fallbacks of schedules count only if a receiver `may_fail`.
+pub fn delivery_time(config: &Config, may_fail: bool) -> Duration {
+    let all = config.receivers.iter().filter_map(|receiver| receiver.on_failure.as_ref());
+    let (defaults, written): (Vec<_>, Vec<_>) = all.partition(|fallback| fallback.is_default);
+    // A page passes through each fallback once, and goes on only from one that selects a person.
+    let schedules = &config.extensions().schedules;
+    let onward = schedules.iter().filter(|own| schedules.target(&own.fallback).is_some()).count();
+    let defaults = defaults.iter().filter(|_| may_fail).take(onward + 1);
+    let waits = defaults.map(|fallback| fallback.after + schedules.longest_list);
+    waits
+        .chain(written.iter().map(|fallback| fallback.after))
+        .fold(MARGIN, Duration::saturating_add)
 }

@@ -282,10 +282,10 @@ fn time_to_send(replay: &Replay) -> Duration {
     let flushes = pending::groups(&view).into_iter().map(|group| group.next_flush);
     let wait = flushes.max().map(|last| last.since(view.at.instant));
     // The count of an escalation starts at a flush.
-    let steps = view.config.extensions().escalations.iter().flat_map(|it| &it.steps);
-    let wait = wait.map(|wait| wait + steps.map(|it| it.after).max().unwrap_or_default());
+    let wait = wait.map(|wait| wait + view.config.extensions().steps.longest);
+    let is_failing = view.pending.iter().next().is_some();
     let wait = wait.max(pending::steps(&view, false).iter().map(|at| at.since(view.at.wall)).max());
-    wait.map_or(Duration::ZERO, |wait| wait + pending::delivery_time(&view.config))
+    wait.map_or(Duration::ZERO, |wait| wait + pending::delivery_time(&view.config, is_failing))
 }
 
 /// A job on a server.

@@ -25,13 +25,14 @@ pub(super) struct Wait {
 }
 
 /// Returns how long to continue before asking again; `None` if only repeats can follow.
-/// `old_pages` are the alerts that wait for a summary.
+/// `old_pages` are the alerts that wait for a summary, and `may_fail` says that the test has an outage.
 ///
 /// # Errors
 /// An alert or a silence ends too far ahead.
 pub(super) fn next_wait<'a>(
     view: &View,
     old_pages: impl Iterator<Item = &'a Labels>,
+    may_fail: bool,
 ) -> Result<Option<Wait>, String> {
     let now = view.at.wall;
     let alerts = view.alerts.iter().map(|(_, entry)| &entry.alert);
@@ -81,7 +82,7 @@ pub(super) fn next_wait<'a>(
     let unmuted = routes.into_iter().filter_map(|id| unmuted_from(view.config.tree.route(id), now));
     let last_summary = unmuted.max().map(|at| at + SUMMARY_WAIT_MAX);
     let Some(last) = last_flush.max(last_summary) else { return Ok(None) };
-    let duration = last.since(now) + pending::delivery_time(&view.config);
+    let duration = last.since(now) + pending::delivery_time(&view.config, may_fail);
     Ok(Some(Wait { duration, is_unmuted }))
 }
 

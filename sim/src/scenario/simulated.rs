@@ -154,7 +154,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     let is_empty = |receiver: &Receiver| receiver.integrations.is_empty();
     if view.config.receiver(&expected.sink).is_some_and(is_empty) {
         let sink = &expected.sink;
-        return Some(match view.roster().selected(sink, now).last() {
+        return Some(match view.roster().first_channel(sink, now) {
             Some(channel) => format!(
                 "{sink} sends nothing itself, and pages {channel} at that time; expect that \
                  receiver, or a `person:`"
@@ -173,7 +173,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
         return Some(format!("its escalation step is due {wait} later"));
     }
     if !is_step && !receivers.contains(&expected.sink) {
-        let describe = |name: &String| match view.roster().selected(name, now).last() {
+        let describe = |name: &String| match view.roster().first_channel(name, now) {
             Some(channel) => format!("{name} (on call: {channel})"),
             None => name.clone(),
         };
@@ -262,6 +262,8 @@ struct Simulated {
     hosts: Vec<HostId>,
     sinks: Vec<String>,
     sinks_are_receivers: bool,
+    /// Whether the test has changed the behaviour of a receiver.
+    has_had_outage: bool,
     /// The simulated time at which the scenario began.
     begun: Duration,
     coverage: Option<Coverage>,
@@ -309,6 +311,7 @@ impl Simulated {
         Ok(Self {
             world,
             hosts,
+            has_had_outage: false,
             sinks,
             sinks_are_receivers,
             begun,
@@ -532,6 +535,7 @@ impl Target for Simulated {
 
     fn set_behaviour(&mut self, sink: &str, behaviour: Behaviour) {
         use crate::Behaviour as Sim;
+        self.has_had_outage = true;
         let behaviour = match behaviour {
             Behaviour::Responds(status) => Sim::responds(status),
             Behaviour::RespondsAfter(after) => {
@@ -588,7 +592,11 @@ impl Target for Simulated {
                 let passed = self.wall().since(view.at.wall);
                 view.at.wall = view.at.wall + passed;
                 view.at.instant = view.at.instant + passed;
-                waits.extend(idle::next_wait(&view, node.alerts_of_old_pages())?);
+                waits.extend(idle::next_wait(
+                    &view,
+                    node.alerts_of_old_pages(),
+                    self.has_had_outage,
+                )?);
             }
             let Some(longest) = waits.iter().map(|wait| wait.duration).max() else { break };
             let delivered = self.accepted().len();

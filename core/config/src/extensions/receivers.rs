@@ -3,6 +3,7 @@
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
 use campana_client::schema::{Context, Warning};
+use campana_model::on_call::Schedules;
 use campana_yaml::{Abort, Cursor, Node, Out, Problem, Value, decode::SourceLocation};
 
 use super::{
@@ -93,12 +94,15 @@ impl Addition {
     }
 }
 
-/// Returns the tagged line and the column of each receiver of the extensions' document.
-pub(super) fn starts(document: &Node) -> impl Iterator<Item = (u32, u32)> {
-    list_of(document).iter().map(|it| {
-        let mut line = it.line;
-        tag_as_extensions_file(&mut line);
-        (line, it.column)
+/// Returns the tagged line, the column and the path of each receiver of the extensions' document.
+/// The channels come last, since the receivers of addresses begin where their channel does.
+pub(super) fn starts(document: &Node) -> impl Iterator<Item = ((u32, u32), String)> {
+    ["receivers", "channels"].into_iter().flat_map(|section| {
+        document.items_of(section).iter().enumerate().map(move |(index, receiver)| {
+            let mut line = receiver.line;
+            tag_as_extensions_file(&mut line);
+            ((line, receiver.column), format!("{section}[{index}]"))
+        })
     })
 }
 
@@ -133,10 +137,12 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
 /// Adds the receivers to the main file, and returns them as they are printed.
 pub(super) fn merge(
     additions: Vec<Addition>,
+    people: &Schedules,
     main: &mut raw::File,
     problems: &mut Vec<Problem>,
 ) -> Vec<Out> {
     let (mut printed, mut names) = (Vec::new(), BTreeSet::new());
+    let main_count = main.receivers.len();
     for Addition { mut receiver, keys, main_keys } in additions {
         let name = receiver.name.clone();
         if !names.insert(name.clone()) {
@@ -149,13 +155,15 @@ pub(super) fn merge(
                 problems.push(entry.spot.problem("", text));
             }
         }
-        let Some(known) = main.receivers.iter_mut().find(|it| it.name == name) else {
+        let Some(known) = main.receivers[..main_count].iter_mut().find(|it| it.name == name) else {
             printed.push(dump::receiver(&receiver));
             main.receivers.push(receiver);
             continue;
         };
+        // The main file lists the name of an address so that a route can have it.
+        let is_only_named = known.entries.is_empty() && people.is_address(&name);
         for (key, spot) in &keys {
-            let text = if ALERTMANAGER_KEYS.contains(&&**key) {
+            let text = if ALERTMANAGER_KEYS.contains(&&**key) && !is_only_named {
                 format!("receiver {name:?} is defined in the main file; move {key} there")
             } else if main_keys.iter().flatten().any(|it| it == key) {
                 format!("{key} of receiver {name:?} is also set in the main file; remove one")
@@ -177,11 +185,11 @@ pub(crate) fn graft(main: &mut Node, extensions: &Node, is_defined: impl Fn(&str
     let Value::Map(sections) = &mut main.value else { return };
     let found = sections.iter_mut().find(|(key, _)| key.text() == Some("receivers"));
     let Some((_, Node { value: Value::List(receivers), .. })) = found else { return };
+    let main_count = receivers.len();
     for mut addition in list_of(extensions).iter().filter(|it| !it.is_null()).cloned() {
         tag_all_lines(&mut addition);
-        let name = value_of(&addition, "name").and_then(Node::text);
-        let known =
-            receivers.iter_mut().find(|it| value_of(it, "name").and_then(Node::text) == name);
+        let name = name_of(&addition);
+        let known = receivers[..main_count].iter_mut().find(|own| name_of(own) == name);
         match known {
             Some(Node { value: Value::Map(own), .. }) => own.extend_from_slice(addition.entries()),
             _ if name.is_some_and(|it| !is_defined(it)) => {}
@@ -196,6 +204,10 @@ fn list_of(document: &Node) -> &[Node] {
         Some(Value::List(items)) => items,
         _ => &[],
     }
+}
+
+fn name_of(receiver: &Node) -> Option<&str> {
+    receiver.get("name")?.text()
 }
 
 fn value_of<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {

@@ -1,8 +1,10 @@
 //! `people` and `schedules`: who can be on call, and when.
 
 mod absence;
+mod contacts;
 mod resolve;
 mod rotation;
+mod shared_addresses;
 #[cfg(test)]
 mod tests;
 mod unused;
@@ -14,17 +16,19 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
+use core::time::Duration;
 
 pub(super) use self::resolve::misplaced_limits;
 
 use campana_client::schema::keys;
 use campana_model::{
     interval::{Location, parse_location},
-    on_call::{OnCallSchedule, Person, Schedules, absence::Absences},
+    on_call::{Contact, OnCallSchedule, Person, Schedules, absence::Absences},
 };
 use campana_yaml::{Abort, Cursor, decode::SourceLocation};
 
-use super::{maintenance::IntervalNames, name, text::location};
+use self::contacts::ContactList;
+use super::{channels::Address, maintenance::IntervalNames, name, text::location};
 
 /// Maximum number of schedules. A page computes the shifts of each. A configuration with more is
 /// rejected.
@@ -54,8 +58,12 @@ keys! {
     pub(super) PersonKey as "person" {
         /// Unique name. Replies from the person's channels are recorded under it.
         Name = "name": "string" => required(),
-        /// The person's channels: a name of your choice, such as `push`, and its receiver.
-        Via = "via": {"string"} => required(),
+        /// The person's address for each of some `channels`. Each pair is a receiver named
+        /// `PERSON/CHANNEL`.
+        Addresses = "addresses": {Address},
+        /// The person's contact lists, by names of your choice, such as `urgent`. Required without
+        /// `addresses`.
+        Via = "via": {ContactList} => or_derived("one list for each address"),
         /// Periods in which the following person of each rotation takes their turns.
         Away = "away": [absence::AbsenceKey],
         /// IANA time zone that defines the person's nights in reports. Cannot be `Local`.
@@ -70,16 +78,22 @@ keys! {
         Name = "name": "string" => required(),
         /// IANA time zone of the rotations, such as `Europe/Berlin`. Cannot be `Local`.
         Location = "location": "string" => required(),
-        /// Name of the receiver that is notified while nobody is on call.
+        /// Name of the receiver that is notified while nobody is on call, or if the person on call
+        /// cannot be reached.
         Fallback = "fallback": "string" => required(),
         /// The rotations. A later one takes precedence, so list those with `during` last.
         Rotations = "rotations": [rotation::RotationKey] => required(),
-        /// Channel on which a person gets a list of the open alerts when their shift begins.
+        /// Address or contact list at which a person gets the open alerts when their shift begins.
         HandoffVia = "handoff_via": "string" => or_derived("no message"),
     }
 }
 
 impl Sections {
+    /// Returns the people and schedules as they are written.
+    pub(super) const fn settings(&self) -> &Schedules {
+        &self.settings
+    }
+
     pub(super) fn read_person(&mut self, at: &Cursor<'_>) -> Result<(), Abort> {
         let (mut name, mut via) = (Arc::<str>::default(), BTreeMap::new());
         let (mut away, mut location, before) = (Vec::new(), None, at.complaints());
@@ -88,9 +102,10 @@ impl Sections {
                 PersonKey::Name => name = at.text().unwrap_or_default().into(),
                 PersonKey::Away => away = absence::read(&at)?,
                 PersonKey::Location => location = Some(read_zone(&at)?),
+                PersonKey::Addresses => unreachable!("the rewrite has turned them into via"),
                 PersonKey::Via => {
                     at.entries(|channel, at| {
-                        via.insert(Arc::from(channel), self.read_receiver(&at));
+                        via.insert(Arc::from(channel), contacts::read(&at, &mut self.receivers)?);
                         Ok(())
                     })?;
                 }
@@ -101,7 +116,8 @@ impl Sections {
             return Ok(());
         }
         if name.trim().is_empty() || via.is_empty() {
-            let text = "a person needs name and via; write {name: NAME, via: {push: RECEIVER}}";
+            let text = "a person needs name, and addresses or via; write {name: NAME, addresses: \
+                        {CHANNEL: ADDRESS}}";
             return Err(at.fail(text));
         }
         if name.len() > PERSON_NAME_BYTES_MAX || name.contains(char::is_control) {
@@ -110,11 +126,11 @@ impl Sections {
                  control characters"
             )));
         }
-        for receiver in via.values() {
-            let owner = self.settings.owners.entry(receiver.clone());
-            owner.or_insert_with(|| Some(name.clone())).take_if(|it| *it != name);
-        }
         let person = Person { name: name.clone(), via, location, away };
+        for receiver in person.receivers() {
+            let owner = self.settings.owners.entry(receiver.clone());
+            owner.or_insert_with(|| Some(name.clone())).take_if(|owner| *owner != name);
+        }
         match self.settings.people.insert(name.clone(), person) {
             Some(_) => Err(at.fail(format!("person {name:?} is not unique; rename one of them"))),
             None => Ok(()),
@@ -159,7 +175,7 @@ impl Sections {
             |key, value: &str| at.fail(format!("missing {key} in schedule; add {key}: {value}"));
         let name = name.ok_or_else(|| missing("name", "NAME"))?;
         let zone = zone.ok_or_else(|| missing("location", "ZONE, such as Europe/Berlin or UTC"))?;
-        let fallback = fallback.ok_or_else(|| missing("fallback", "RECEIVER"))?;
+        let fallback: Arc<str> = fallback.ok_or_else(|| missing("fallback", "RECEIVER"))?;
         if rotations.is_empty() {
             return Err(missing("rotations", &format!("[{}]", rotation::EXAMPLE)));
         }
@@ -176,6 +192,7 @@ impl Sections {
             name: name.clone(),
             rotations: rotations.into_iter().map(|it| it.in_zone(&zone)).collect(),
             location: zone,
+            fallback_list: [Contact { after: Duration::ZERO, receiver: fallback.clone() }],
             fallback,
             handoff_via,
             channels: BTreeSet::new(),

@@ -75,9 +75,14 @@ pub(crate) const fn tag_as_extensions_file(line: &mut u32) {
     *line |= EXTENSIONS_FILE_TAG;
 }
 
+/// Returns whether a problem has the [tag](tag_as_extensions_file).
+pub(crate) const fn is_in_extensions_file(problem: &Problem) -> bool {
+    problem.line & EXTENSIONS_FILE_TAG != 0
+}
+
 /// Returns whether a problem is in the extensions file, and restores its plain line number.
 pub(crate) const fn take_extensions_file_tag(problem: &mut Problem) -> bool {
-    let is_tagged = problem.line & EXTENSIONS_FILE_TAG != 0;
+    let is_tagged = is_in_extensions_file(problem);
     problem.line &= !EXTENSIONS_FILE_TAG;
     is_tagged
 }

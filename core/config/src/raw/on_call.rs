@@ -9,7 +9,8 @@ keys! {
     pub(super) OnCallKey as "on_call" {
         /// Name of a schedule of the extensions file.
         Schedule = "schedule": "string" => required().campana_only(),
-        /// Name of the channel. Everybody in the schedule's rotations must have it.
+        /// Name of a contact list, or else of an address. Everybody in the schedule's rotations
+        /// must have it.
         Via = "via": "string" => required().campana_only(),
         /// Whether to notify the following person of the rotation instead.
         Next = "next": "boolean" => or(false).campana_only(),

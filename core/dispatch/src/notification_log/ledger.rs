@@ -36,8 +36,8 @@ use crate::{delivery::Plan, state::StateRef};
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ledger {
     pending: Sorted<Key, Pending>,
-    /// The receivers that have got more pending pages, each with the time at which they fell due.
-    newly_due: Vec<(Arc<str>, Timestamp)>,
+    /// The keys that have got more pending pages, each with the time at which they fell due.
+    newly_due: Vec<(Key, Timestamp)>,
 }
 
 /// A reason for the pages under one key to change. Alerts are given by their hashes, ascending.
@@ -135,7 +135,7 @@ impl NotificationLog {
                 self.apply(now, key, Cause::Due(alerts, since));
                 if self.pending(key).is_some_and(|old| since < old.since) {
                     self.revise(key, |old| Pending { since, oldest: alerts.into(), ..old.clone() });
-                    self.ledger.newly_due.push((key.receiver.clone(), since));
+                    self.ledger.newly_due.push((key.clone(), since));
                     self.changes.push_back((key.clone(), Change::Pending(None)));
                 }
             }
@@ -219,7 +219,7 @@ impl NotificationLog {
 
     /// Takes a receiver that has got more pending pages, with the time at which they fell due.
     #[inline]
-    pub(crate) fn pop_newly_due(&mut self) -> Option<(Arc<str>, Timestamp)> {
+    pub(crate) fn pop_newly_due(&mut self) -> Option<(Key, Timestamp)> {
         self.ledger.newly_due.pop()
     }
 
@@ -250,7 +250,7 @@ impl NotificationLog {
             return;
         }
         if alerts.iter().any(|hash| old.is_none_or(|old| !has(&old.alerts, *hash))) {
-            self.ledger.newly_due.push((key.receiver.clone(), since));
+            self.ledger.newly_due.push((key.clone(), since));
         }
         let new = match old {
             Some(old) if !old.alerts.is_empty() => Pending { alerts, sent, ..old.clone() },

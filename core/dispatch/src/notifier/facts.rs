@@ -1,6 +1,7 @@
 //! The notifier's vocabulary, and questions about the engine's state. Nothing here owns state.
 
 pub(crate) mod audience;
+pub(crate) mod contact_lists;
 pub(crate) mod due;
 pub(crate) mod entry_merge;
 pub(crate) mod inheritance;

@@ -15,5 +15,6 @@ pub(crate) mod recipients;
 pub(crate) mod retry;
 pub(crate) mod set_notifies;
 pub(crate) mod settle;
+pub(crate) mod unreached;
 pub(crate) mod wait;
 pub(crate) mod withdraw;

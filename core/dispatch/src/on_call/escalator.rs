@@ -7,7 +7,8 @@
 //! group for its next step.
 //!
 //! A step to an `on_call` receiver is also for the channel that it selects now. If the route's own
-//! receiver is one, its person gets a step without a delay.
+//! receiver is one, its person gets a step without a delay. The later entries of a person's contact
+//! list are steps too.
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::{mem::take, time::Duration};
@@ -29,6 +30,7 @@ use campana_model::{
 };
 
 use super::{
+    contact_lists::start_late_lists,
     counts::{
         end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, update_count,
         was_stopped_late,
@@ -199,6 +201,7 @@ impl Escalator {
             self.recheck_soon(cx.state.now.instant, hash);
         }
 
+        start_late_lists(cx, group_key, flush);
         let mut steps = evaluation.find_steps(cx);
         let named = match occasion {
             Occasion::Flush => extensions.steps.named(source),
@@ -325,9 +328,11 @@ impl Evaluation<'_> {
             }
             update_count(state, cx.records, self.flush, alert, is_muted, start);
         }
-        let escalations = self.config.extensions().steps.escalations(source);
+        let extensions = self.config.extensions();
+        let escalations = extensions.steps.escalations(source);
+        let has_list = self.is_on_call && extensions.schedules.has_delays();
         if self.occasion == Occasion::Flush
-            && escalations.iter().any(|escalation| escalation.per != Per::Alert)
+            && (has_list || escalations.iter().any(|escalation| escalation.per != Per::Alert))
         {
             replacements.pass_on(state, cx.records, self.flush, self.group_key);
         }

@@ -1,19 +1,23 @@
 //! Decides for how long an alert that was posted once keeps firing: until somebody has reacted, or
 //! for an hour after the last step of the first round.
 
-use alloc::vec::Vec;
+use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use campana_base::{id::AlertId, time::Timestamp};
 use campana_model::{
     alert::{Entry, firing::Cause},
-    on_call::{DueStep, escalation::Count},
+    on_call::{
+        DueStep,
+        escalation::{Count, ListEntry},
+    },
     route::Route,
 };
 
-use super::counts::has_ended_at_peer;
+use super::{contact_lists::has_begun, counts::has_ended_at_peer};
 use crate::{
     context::Context,
+    notification_log::group_key,
     state::single_posts::{CHECK_LEAD, Check, SAME_POST_WITHIN, SinglePost, Stage},
 };
 
@@ -45,7 +49,7 @@ pub fn next_check(
     let config = cx.state.config;
     let entry = cx.state.alert(id);
     let routes = entry.routes.iter().map(|route| config.tree.route(*route));
-    let mut routes = Vec::from_iter(routes.filter(|route| first_round(cx, route, entry).is_some()));
+    let mut routes = Vec::from_iter(routes.filter(|route| has_steps(cx, route, entry)));
     let stage = post.check.stage;
     if routes.is_empty() {
         return None;
@@ -82,7 +86,7 @@ pub fn next_check(
         return after_reaction(cx, entry);
     }
 
-    let last_step = routes.iter().filter_map(|route| last_step(cx, route, entry)).max()?;
+    let last_step = routes.iter().filter_map(|route| last_step(cx, route, entry, stage)).max()?;
     // The count has begun again after the last step, and would send all steps a second time.
     if stage == Stage::Lingering && now < last_step && interruption == Some(Interruption::Stopped) {
         return None;
@@ -133,6 +137,17 @@ fn after_reaction(cx: &Context<'_>, entry: &Entry) -> Option<Check> {
     (cx.state.now.wall <= own_end && has_copy()).then_some(last)
 }
 
+/// Returns whether an escalation or a contact list follows the first notification on a route.
+fn has_steps(cx: &Context<'_>, route: &Route, entry: &Entry) -> bool {
+    first_round(cx, route, entry).is_some() || !first_list(cx, route).is_zero()
+}
+
+/// Returns the duration of the contact list of the person whom a route notifies first.
+fn first_list(cx: &Context<'_>, route: &Route) -> Duration {
+    let contacts = cx.schedule().roster().contacts(&route.receiver, cx.state.now.wall);
+    contacts.map(|(delay, _)| delay).max().unwrap_or_default()
+}
+
 /// Returns the `after` of the last step in the first round of an alert's escalations on a route.
 fn first_round(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Duration> {
     let steps = &cx.state.config.extensions().steps;
@@ -146,14 +161,21 @@ fn first_round(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Duratio
 
 /// Returns when the last step of the first round is or was due. Before the count has started, that
 /// is an estimate.
-fn last_step(cx: &Context<'_>, route: &Route, entry: &Entry) -> Option<Timestamp> {
+fn last_step(cx: &Context<'_>, route: &Route, entry: &Entry, stage: Stage) -> Option<Timestamp> {
     let now = cx.state.now.wall;
     let steps = cx.schedule().steps(&route.receiver, entry.nflog_hash, &entry.alert);
+    let last_after = first_round(cx, route, entry).unwrap_or_default();
     if steps.is_empty() {
-        return Some(now + first_round(cx, route, entry)?.max(READINESS_RECHECK));
+        return Some(now + last_after.max(first_list(cx, route)).max(READINESS_RECHECK));
     }
-    let last_after = first_round(cx, route, entry)?;
+    // A handoff after the last step starts no list.
+    let is_started = |run: &Arc<ListEntry>| {
+        stage != Stage::Lingering
+            || run.start <= run.step.first_due_at().max(run.step.since)
+            || has_begun(cx, &group_key(route, entry), entry.nflog_hash, run)
+    };
     let own = steps.iter().filter(|step| step.after <= last_after);
+    let own = own.filter(|step| step.entry.as_ref().is_none_or(is_started));
     own.map(DueStep::first_due_at).max()
 }
 

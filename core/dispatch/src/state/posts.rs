@@ -156,7 +156,7 @@ impl State {
             self.single_posts.new_starts.insert(id, new);
         }
         let is_single = match update.transition {
-            _ if !times.end_is_timeout || self.config.extensions().escalations.is_empty() => false,
+            _ if !times.end_is_timeout || !self.config.extensions().has_later_steps() => false,
             Transition::New | Transition::Refired(_) if !update.was_kept_by_peer => {
                 self.single_posts.add(now, id, now, Stage::New);
                 true

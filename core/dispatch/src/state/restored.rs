@@ -102,7 +102,7 @@ impl State {
             Downtime::restore(&mut self.alerts, last_run, &runs.own_ends);
         }
         let stopped_at = runs.last.map_or(logged_at, |run| run.until).max(posted_at).min(now);
-        if !self.config.extensions().escalations.is_empty() {
+        if self.config.extensions().has_later_steps() {
             for (id, entry @ Entry { alert, .. }) in self.alerts.iter() {
                 if alert.timeout && !alert.is_resolved(stopped_at) {
                     // The log cannot tell a second post during the hold from a sender that repeats.

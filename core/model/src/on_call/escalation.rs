@@ -5,6 +5,7 @@
 //! mute that only the peer sees must not delay its steps.
 
 mod by_hand;
+mod lists;
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{
@@ -15,6 +16,8 @@ use core::{
 
 use campana_base::time::Timestamp;
 
+use self::lists::Run;
+pub use self::lists::{LateList, ListEntry};
 use super::{
     Duty, Escalation, OnCallStore, Per, Roster, Schedules, StepTable, settings::EscalationStep,
 };
@@ -230,6 +233,9 @@ pub struct DueStep {
     position: Duration,
     /// Whether it comes from `repeat`.
     pub is_repeat: bool,
+    /// Set if it is a later entry of a contact list. `since`, `after` and the position are then
+    /// those of the step that has started the list.
+    pub entry: Option<Arc<ListEntry>>,
 }
 
 impl DueStep {
@@ -242,12 +248,18 @@ impl DueStep {
             after,
             position: after,
             is_repeat: false,
+            entry: None,
         }
     }
 
     /// Returns whether it is the first notification of the person whom a route's receiver selects.
     pub const fn is_first(&self) -> bool {
-        self.after.is_zero()
+        self.after.is_zero() && self.entry.is_none()
+    }
+
+    /// Returns whether it comes from an escalation, and not only from a person's contact list.
+    pub const fn is_escalation(&self) -> bool {
+        !self.after.is_zero()
     }
 
     /// Returns when it is or was due in the first round.
@@ -260,8 +272,8 @@ impl DueStep {
 #[derive(Debug)]
 pub struct Recipient<'a> {
     pub(crate) name: &'a str,
-    /// The `on_call` receivers that select it now, each with the time since which it does if that
-    /// is after its last notification.
+    /// The `on_call` receivers that select it now without a delay, each with the time since which
+    /// it does if that is after its last notification.
     pub duties: Vec<(&'a Arc<str>, Option<Timestamp>)>,
 }
 
@@ -310,7 +322,8 @@ impl<'a> Schedule<'a> {
 
     /// Returns the steps of an alert that `source` is notified of; none unless its count runs. The
     /// steps of an acknowledged alert count from the end of the acknowledgement. An answered
-    /// page has none. A step that repeats is listed with its last time and its next.
+    /// page has none. A step that repeats is listed with its last time and its next. The later
+    /// entries of the contact lists that these steps start come last.
     pub fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
         let mut all = self.escalations.matching(source, &alert.labels).peekable();
         let is_on_call = self.schedules.target(source).is_some();
@@ -322,7 +335,9 @@ impl<'a> Schedule<'a> {
         }
         let (own, manual) = (self.start(hash, since), self.records.manual_escalations());
         let lead = manual.lead(hash, count, own..=Timestamp::MAX);
+        let mut entries = Vec::new();
         for escalation in all {
+            let earlier = steps.len();
             let (since, origin) = count.start_and_origin(escalation, own, lead);
             steps.reserve_exact(escalation.steps.len() + usize::from(is_on_call));
             for configured in &escalation.steps {
@@ -331,6 +346,12 @@ impl<'a> Schedule<'a> {
                 match escalation.repeat {
                     Some(period) => steps.extend(self.rounds(step, period)),
                     None => steps.push(step),
+                }
+            }
+            if self.schedules.has_delays() {
+                for step in &steps[earlier..] {
+                    let run = Run::of_step(self, hash, (count, own), escalation, step);
+                    self.add_entries(&run, step, &mut entries);
                 }
             }
         }
@@ -357,7 +378,12 @@ impl<'a> Schedule<'a> {
             let due_at =
                 if self.is_call_for_help(hash, own) { began } else { self.start(hash, began) };
             steps.insert(0, DueStep { due_at, ..first });
+            if self.schedules.has_delays() {
+                let run = Run::of_first(self, source, (hash, alert), (count, own));
+                self.add_entries(&run, &steps[0], &mut entries);
+            }
         }
+        steps.append(&mut entries);
         steps
     }
 
@@ -454,7 +480,7 @@ impl<'a> Schedule<'a> {
         if let Some(source) = source.filter(|_| !self.schedules.is_empty()) {
             let (roster, now) = (self.roster(), self.now);
             for receiver in self.on_call_receivers(source) {
-                if roster.selects(receiver, name, now) {
+                if roster.selects_at_once(receiver, name, now) {
                     let since =
                         notified.and_then(|at| roster.selected_since(receiver, name, at..now));
                     duties.push((receiver, since));

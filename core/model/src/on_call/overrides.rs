@@ -77,7 +77,9 @@ pub enum OverrideError {
     #[error("unknown person {0:?}; define them under people, or check the spelling")]
     UnknownPerson(Arc<str>),
     /// This person lacks this channel.
-    #[error("person {0:?} has no channel {1:?}, which the schedule uses; add it to their via")]
+    #[error(
+        "person {0:?} has no channel {1:?}, which the schedule uses; add it to their addresses or via"
+    )]
     NoChannel(Arc<str>, Arc<str>),
     /// The author is missing or too long.
     #[error("an override needs an author of at most {OVERRIDE_AUTHOR_BYTES_MAX} bytes")]

@@ -9,7 +9,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::Schedules;
+use super::{Contact, Schedules};
 
 /// The receivers that the people have for one channel.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +25,8 @@ pub struct Reach {
     channels: BTreeMap<Arc<str>, Arc<BTreeSet<Arc<str>>>>,
     /// The fallbacks of the schedules.
     fallbacks: BTreeSet<Arc<str>>,
+    /// Those of the receivers that have an `on_call` key themselves.
+    pub on_call: BTreeSet<Arc<str>>,
 }
 
 impl Reach {
@@ -55,12 +57,15 @@ impl Reach {
 impl Schedules {
     /// Collects the receivers of each channel, once all people and `on_call` keys are known.
     pub fn index_channels(&mut self) {
-        for (name, receiver) in self.people.values().flat_map(|person| &person.via) {
+        for (name, list) in self.people.values().flat_map(|person| &person.via) {
             let channel = self.channels.entry(name.clone()).or_default();
-            if Arc::make_mut(&mut channel.receivers).insert(receiver.clone())
-                && self.targets.contains_key(receiver)
-            {
-                channel.on_call.push(receiver.clone());
+            for Contact { after, receiver } in list.iter() {
+                self.longest_list = self.longest_list.max(*after);
+                if Arc::make_mut(&mut channel.receivers).insert(receiver.clone())
+                    && self.targets.contains_key(receiver)
+                {
+                    channel.on_call.push(receiver.clone());
+                }
             }
         }
     }
@@ -73,12 +78,15 @@ impl Schedules {
             if let Some(channel) = self.channels.get(&target.via)
                 && found.channels.insert(target.via.clone(), channel.receivers.clone()).is_none()
             {
+                found.on_call.extend(channel.on_call.iter().cloned());
                 pending.extend(channel.on_call.iter().filter_map(|name| self.target(name)));
             }
             if let Some(schedule) = self.get(&target.schedule)
                 && found.fallbacks.insert(schedule.fallback.clone())
+                && let Some(next) = self.target(&schedule.fallback)
             {
-                pending.extend(self.target(&schedule.fallback));
+                found.on_call.insert(schedule.fallback.clone());
+                pending.push(next);
             }
         }
         found

@@ -45,6 +45,7 @@ const HANDOFF: &str = "campana/handoff";
 const HAND_PAGE: &str = "campana/page-by-hand";
 const HEARTBEAT: &str = "campana/heartbeat";
 const HEARTBEAT_SENDER: &str = "campana/heartbeat-sender";
+const LIST_START: &str = "campana/contact-list";
 const MANUAL_ESCALATION: &str = "campana/manual-escalation";
 const MESSAGE: &str = "campana/message";
 const NOTICE: &str = "campana/notice";
@@ -104,6 +105,8 @@ pub enum Id {
     ShortenedSilence(Arc<str>),
     /// A page by hand, by its ID.
     HandPage(Arc<str>),
+    /// A contact list, named `PERSON/VIA`, that has begun late for an alert.
+    ListStart(u64, Arc<str>),
 }
 
 /// The content of a record.
@@ -121,6 +124,8 @@ pub enum Content {
     Handoff(Arc<str>, Timestamp),
     /// The time from which a heartbeat's timeout counts.
     Heartbeat(Sign),
+    /// The time from which the entries of a contact list count.
+    ListStart(Timestamp),
     /// An escalation that a user has requested.
     ManualEscalation(Arc<ManualEscalation>),
     /// `None` once the message is no longer followed.
@@ -169,6 +174,7 @@ impl Id {
             HAND_PAGE => Self::HandPage(name()),
             HEARTBEAT => Self::Heartbeat(name(), hash()),
             HEARTBEAT_SENDER => Self::Sender(name(), hash()?),
+            LIST_START => Self::ListStart(hash()?, name()),
             MANUAL_ESCALATION => Self::ManualEscalation(name()),
             MESSAGE => Self::Message(MessageId(hash()?)),
             NOTICE => Self::Notice(hash()?, name()),
@@ -188,6 +194,7 @@ impl Id {
             Self::Handoff(name) => (HANDOFF, name, None),
             Self::HandPage(id) => (HAND_PAGE, id, None),
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
+            Self::ListStart(hash, list) => (LIST_START, list, Some(*hash)),
             Self::ManualEscalation(id) => (MANUAL_ESCALATION, id, None),
             Self::Message(MessageId(id)) => (MESSAGE, &Arc::from("-"), Some(*id)),
             Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
@@ -313,6 +320,7 @@ impl Fields {
                 selection: codec::take_numbers(&mut self.0, "selection").pop()?,
                 alerts: PageAlert::decode_all(&self.text("alerts")?)?,
             })),
+            Id::ListStart(..) => Content::ListStart(self.time("start")?),
             Id::Notice(..) => Content::Notice,
             Id::Responder(..) => {
                 Content::Responder(Responder { added_at: self.time("added")?, end: self.end() })
@@ -400,6 +408,7 @@ impl Fields {
                 self.put_time("beat", *beat);
             }
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
+            Content::ListStart(at) => self.put_time("start", *at),
             Content::ManualEscalation(request) => {
                 self.put_text("matchers", &print(&request.matcher_sets));
                 self.put_text("author", &request.created_by);

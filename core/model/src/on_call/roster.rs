@@ -12,7 +12,7 @@ use crate::interval::Intervals;
 const GAP_HORIZON: Duration = Duration::from_secs(30 * 86_400);
 
 /// How far back the start of a duty is searched. An earlier one causes no further notification.
-const DUTY_LOOKBACK: Duration = Duration::from_secs(7 * 86_400);
+pub(super) const DUTY_LOOKBACK: Duration = Duration::from_secs(7 * 86_400);
 
 /// The inputs that determine who is on call.
 #[derive(Clone, Copy, Debug)]
@@ -105,31 +105,6 @@ impl<'a> Roster<'a> {
             starts_at = ends_at;
         }
         shifts
-    }
-
-    /// Returns the receivers that the `on_call` key of a receiver selects: a channel or a fallback
-    /// receiver, followed by those that this one selects.
-    pub fn selected(
-        self,
-        receiver: &str,
-        at: Timestamp,
-    ) -> impl Iterator<Item = &'a Arc<str>> + use<'a> {
-        let select = move |receiver: &str| {
-            let target = self.schedules.target(receiver)?;
-            let schedule = self.schedules.get(&target.schedule)?;
-            let name =
-                if target.next { self.next(schedule, at) } else { self.on_call(schedule, at) };
-            let channel = name.and_then(|name| self.schedules.person(name)?.via.get(&target.via));
-            Some(channel.unwrap_or(&schedule.fallback))
-        };
-        // The configuration has no cycles.
-        successors(select(receiver), move |selected| select(selected))
-    }
-
-    /// Returns whether `channel` is among those that a receiver has [selected](Self::selected).
-    #[inline]
-    pub(super) fn selects(self, receiver: &str, channel: &str, at: Timestamp) -> bool {
-        self.selected(receiver, at).any(|selected| **selected == *channel)
     }
 
     /// Returns why an override is ignored, if the configuration no longer allows it.

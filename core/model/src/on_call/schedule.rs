@@ -5,7 +5,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::ops::Range;
+use core::{ops::Range, time::Duration};
 
 use campana_base::time::Timestamp;
 
@@ -17,12 +17,21 @@ use crate::interval::Location;
 pub struct Person {
     /// The unique name, which is free text.
     pub name: Arc<str>,
-    /// The receiver of each channel.
-    pub via: BTreeMap<Arc<str>, Arc<str>>,
+    /// The contact lists by their names. An address is a list of one, unless `via` has its name.
+    pub via: BTreeMap<Arc<str>, Arc<[Contact]>>,
     /// The time zone that defines their nights in reports.
     pub location: Option<Location>,
     /// When they are away, in seconds since 1970 on the clock of each schedule.
     pub away: Vec<Range<i64>>,
+}
+
+/// One entry of a contact list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Contact {
+    /// The time from when the alert became due for the person.
+    pub after: Duration,
+    /// The receiver to notify.
+    pub receiver: Arc<str>,
 }
 
 /// The rotations of a team. A [`Roster`](super::Roster) says who is on call.
@@ -32,8 +41,10 @@ pub struct OnCallSchedule {
     pub name: Arc<str>,
     /// The time zone of its handoffs.
     pub location: Location,
-    /// The receiver that is notified while nobody is on call.
+    /// The receiver that is notified while nobody is on call, or the person cannot be reached.
     pub fallback: Arc<str>,
+    /// That receiver as the contact list of a gap.
+    pub fallback_list: [Contact; 1],
     /// The channel on which a person gets a message when their shift begins.
     pub handoff_via: Option<Arc<str>>,
     /// The rotations in the configured order. Of those that are active, the last one wins.
@@ -68,6 +79,15 @@ pub struct Schedules {
     pub owners: BTreeMap<Arc<str>, Option<Arc<str>>>,
     /// The receivers that the people have for each channel, by the channel's name.
     pub channels: BTreeMap<Arc<str>, Channel>,
+    /// The largest `after` of any contact list.
+    pub longest_list: Duration,
+}
+
+impl Person {
+    /// Returns the receivers of all contact lists, possibly with repetitions.
+    pub fn receivers(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.via.values().flat_map(|list| list.iter().map(|contact| &contact.receiver))
+    }
 }
 
 impl OnCallSchedule {
@@ -90,6 +110,12 @@ impl Schedules {
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.schedules.is_empty()
+    }
+
+    /// Returns whether any contact list has an entry that waits.
+    #[inline]
+    pub const fn has_delays(&self) -> bool {
+        !self.longest_list.is_zero()
     }
 
     /// Returns the schedules, sorted by name.
@@ -116,6 +142,17 @@ impl Schedules {
     #[inline]
     pub fn owner(&self, receiver: &str) -> Option<&Arc<str>> {
         self.owners.get(receiver)?.as_ref()
+    }
+
+    /// Returns the person whose address a receiver is, by its name `PERSON/CHANNEL`.
+    pub fn addressee(&self, receiver: &str) -> Option<&Person> {
+        let (person, _) = receiver.rsplit_once('/')?;
+        self.person(person).filter(|person| person.receivers().any(|own| **own == *receiver))
+    }
+
+    /// Returns whether a receiver is the address of a person.
+    pub fn is_address(&self, receiver: &str) -> bool {
+        self.addressee(receiver).is_some()
     }
 
     /// Returns the `on_call` key of a receiver.
@@ -145,7 +182,8 @@ impl Schedules {
     /// anybody, so they include the channels of people outside of the rotations.
     pub fn candidates(&self, receiver: &str) -> impl Iterator<Item = &Arc<str>> {
         self.target(receiver).into_iter().flat_map(|target| {
-            let channels = self.people().filter_map(|person| person.via.get(&target.via));
+            let lists = self.people().filter_map(|person| person.via.get(&target.via));
+            let channels = lists.flat_map(|list| list.iter().map(|contact| &contact.receiver));
             channels.chain(self.get(&target.schedule).map(|schedule| &schedule.fallback))
         })
     }

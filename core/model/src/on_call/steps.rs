@@ -23,7 +23,7 @@ pub struct Steps {
     /// The other receivers that the steps name.
     pub named: Vec<Arc<str>>,
     /// The receivers with an `on_call` key among the source and the named ones.
-    pub(crate) on_call: Vec<Arc<str>>,
+    pub on_call: Vec<Arc<str>>,
     /// The receivers that those keys can select.
     pub reach: Reach,
 }
@@ -84,7 +84,7 @@ impl Steps {
 #[derive(Clone, Debug, Default)]
 pub struct StepTable {
     by_source: Arc<Map<Arc<str>, Steps>>,
-    /// The largest `after` of any step.
+    /// The largest `after` of any step, with that of the longest contact list.
     pub longest: Duration,
     /// The receivers that have integrations of their own beside an `on_call` key.
     pub(crate) team_channels: Arc<BTreeSet<Arc<str>>>,
@@ -113,7 +113,7 @@ impl StepTable {
             all.iter().flat_map(|escalation| &escalation.steps).map(|step| step.after).max();
         Self {
             by_source: Arc::new(by_source),
-            longest: longest.unwrap_or_default(),
+            longest: longest.unwrap_or_default() + schedules.longest_list,
             team_channels: Arc::new(team_channels),
         }
     }

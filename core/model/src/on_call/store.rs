@@ -93,6 +93,7 @@ const fn is_read_by_replay(id: &Id) -> bool {
         | Id::AcknowledgedFiring(..)
         | Id::Count(..)
         | Id::Heartbeat(..)
+        | Id::ListStart(..)
         | Id::ManualEscalation(_)
         | Id::Override(_)
         | Id::HandPage(_) => true,
@@ -175,6 +176,11 @@ impl OnCallStore {
     /// Returns the stored record with an ID.
     pub fn get(&self, id: &Id) -> Option<&Record> {
         self.records.get(id)
+    }
+
+    /// Returns the stored record with an ID, or else the one that follows it.
+    pub(super) fn first_from(&self, id: &Id) -> Option<(&Id, &Record)> {
+        self.records.iter_from(id).next()
     }
 
     /// Returns the counts of an alert, each with its first receiver and its expiry.
@@ -470,6 +476,7 @@ impl OnCallStore {
                     Id::Count(..)
                     | Id::Handoff(_)
                     | Id::Heartbeat(..)
+                    | Id::ListStart(..)
                     | Id::Notice(..)
                     | Id::Responder(..)
                     | Id::Sender(..) => {}
@@ -513,6 +520,7 @@ impl OnCallStore {
             | Content::Count(_)
             | Content::Handoff(..)
             | Content::Heartbeat(_)
+            | Content::ListStart(_)
             | Content::Message(_)
             | Content::Notice
             | Content::Responder(_)

@@ -25,7 +25,9 @@ impl Owners {
         let schedules = &config.extensions().schedules;
         let mut owners = BTreeMap::new();
         for person in schedules.people() {
-            for receiver in person.via.values().filter(|own| schedules.owner(own).is_some()) {
+            for receiver in
+                person.receivers().filter(|own| schedules.owner(own) == Some(&person.name))
+            {
                 let owner = Owner { name: person.name.clone(), location: person.location.clone() };
                 owners.insert(receiver.clone(), owner);
             }

@@ -5,7 +5,7 @@ use alloc::{boxed::Box, string::ToString as _, sync::Arc, vec::Vec};
 use campana_base::{id::GroupId, time::Now};
 use campana_config::Receiver;
 use campana_dispatch::{
-    dispatcher,
+    dispatcher, notifier,
     on_call::{Selection, acknowledge, escalate, hand_pages, submissions},
     pipeline::Flush,
     submission::Submission,
@@ -199,6 +199,10 @@ impl Engine {
                 continue;
             }
             cx.mark_refired(id);
+            // Only a flush sends a resolved alert, and keeps it in its group meanwhile.
+            if notifier::continue_lists(&mut cx, id) {
+                cx.state.groups.schedule_flush(id, now.instant);
+            }
             let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
             let steps = on_call.overdue_steps(&mut cx, &config, id, &flush);
             // An alert that has expired gets no step, which a replay must know even after a crash.

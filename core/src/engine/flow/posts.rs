@@ -127,7 +127,7 @@ impl Engine {
             }
             if (times.end_is_timeout || before.watch != Watch::None)
                 && fires
-                && !self.state.config().extensions().escalations.is_empty()
+                && self.state.config().extensions().has_later_steps()
             {
                 self.report_posted_hold(now, &update);
                 self.report(now, &Observation::PostedOpen { update: &update, posted: &posted });

@@ -465,6 +465,7 @@ impl History {
             Id::Count(..)
             | Id::Handoff(_)
             | Id::Heartbeat(..)
+            | Id::ListStart(..)
             | Id::Message(_)
             | Id::Notice(..)
             | Id::Responder(..)

@@ -46,8 +46,13 @@ impl Budget {
             let extensions = config.extensions();
             let named = extensions.steps.named(&route.receiver).iter().chain([&route.receiver]);
             // A schedule notifies one of its people at a time.
-            let person =
-                |name| extensions.schedules.candidates(name).map(|it| integrations(it)).max();
+            let person = |name| {
+                let via = &extensions.schedules.target(name)?.via;
+                let lists = extensions.schedules.people().filter_map(|person| person.via.get(via));
+                let fallback = &extensions.schedules.schedule_of(name)?.fallback_list[..];
+                let lists = lists.map(|list| &**list).chain([fallback]);
+                lists.map(|list| list.iter().map(|own| integrations(&own.receiver)).sum()).max()
+            };
             named.map(|it| integrations(it) + person(it).unwrap_or(0)).sum()
         };
         let counts: Vec<usize> = config.tree.all().iter().map(count).collect();

@@ -55,7 +55,7 @@ pub(super) fn one(view: &View, now: Timestamp, id: &str) -> Option<String> {
 pub(super) fn collect(view: &View, now: Timestamp, page: &mut Page) {
     let all = view.acknowledgements();
     let (mut acknowledged, mut pending, mut exhausted) = (0, 0, 0);
-    if !all.is_empty() || !view.config.extensions().escalations.is_empty() {
+    if !all.is_empty() || view.config.extensions().has_later_steps() {
         for (id, entry) in view.alerts.iter().map(|(id, entry)| (AlertId(id), entry)) {
             if view.acknowledgement(entry, now).is_some() {
                 acknowledged += 1;

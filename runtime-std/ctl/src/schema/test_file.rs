@@ -104,7 +104,7 @@ pub(super) fn sections() -> Vec<Section> {
         Section::new("test_expectation", "A notification that must be sent. It needs `firing` or `resolved`.", vec![
             typed("receiver", "string", "The receiver that is notified. Required without `person`."),
             typed("person", "string", "The person who is notified. Excludes `receiver`."),
-            typed("via", "string", "The channel of that person.").or_derived("the only one"),
+            typed("via", "string", "An address or an entry of a contact list of that person. The name of a list means its first entry.").or_derived("the only one"),
             typed("integration", "strings", "The integrations of the receiver that must get it, each by kind (`slack`) or by kind and position (`slack[1]`).").or_derived("any"),
             typed("firing", "alerts", "All firing alerts of the notification, each by name or by some of its labels."),
             typed("resolved", "alerts", "All resolved alerts of the notification, each by name or by some of its labels."),

@@ -91,7 +91,8 @@ pub(super) fn schedule_override(
     Some(Step::Override { name: text("name").unwrap_or(person).into(), body })
 }
 
-/// Returns the receiver of a person's channel. `via` is optional if there is only one.
+/// Returns the receiver of a person that `via` names: an address, an entry of a contact list, or a
+/// list, which stands for its first entry. `via` is optional if the person has only one receiver.
 pub(super) fn channel(
     person: &Cursor<'_>,
     via: Option<&Cursor<'_>>,
@@ -99,11 +100,19 @@ pub(super) fn channel(
 ) -> Option<String> {
     let name = person.text().unwrap_or_default();
     let versions = setups.iter().filter_map(|it| it.config.extensions().schedules.person(name));
-    let channels: BTreeMap<&str, &str> =
-        versions.flat_map(|it| &it.via).map(|(via, it)| (&**via, &**it)).collect();
+    let (mut channels, mut entries) = (BTreeMap::<&str, &str>::new(), BTreeMap::new());
+    for (list_name, list) in versions.flat_map(|version| &version.via) {
+        channels.insert(list_name, &list[0].receiver);
+        for receiver in list.iter().filter(|_| list.len() > 1).map(|contact| &*contact.receiver) {
+            let address = receiver.strip_prefix(name).and_then(|rest| rest.strip_prefix('/'));
+            entries.insert(address.unwrap_or(receiver), receiver);
+        }
+    }
+    channels.append(&mut entries);
+    let first = channels.values().next();
     let found = match via.and_then(Cursor::text) {
         Some(via) => channels.get(via),
-        None => channels.values().next().filter(|_| channels.len() == 1),
+        None => first.filter(|first| channels.values().all(|other| other == *first)),
     };
     if channels.is_empty() {
         person.note(OverrideError::UnknownPerson(name.into()).to_string());

@@ -39,6 +39,10 @@ impl Sections {
         all.targets =
             targets.iter().map(|(&name, target)| (name.into(), target.value.clone())).collect();
         all.index_channels();
+        // A colleague's list can name somebody's address, which stays theirs.
+        let addresses = all.owners.keys().filter_map(|name| Some((name, all.addressee(name)?)));
+        let addresses = addresses.map(|(name, person)| (name.clone(), Some(person.name.clone())));
+        all.owners.extend(Vec::from_iter(addresses));
         for Located { value: target, spot: at } in targets.values() {
             problems.extend(use_channel(&mut all, &target.schedule, &target.via, at).err());
         }
@@ -102,9 +106,11 @@ impl Sections {
         }
         for (name, at) in &self.handoffs {
             let schedule = &all.schedules[name];
-            let channel = |it: &Arc<str>| all.person(it)?.via.get(schedule.handoff_via.as_ref()?);
-            for name in schedule.members().into_iter().filter_map(channel) {
-                if entries(name).iter().all(|it| notice::settings(&it.kind).is_none()) {
+            let list = |name: &Arc<str>| all.person(name)?.via.get(schedule.handoff_via.as_ref()?);
+            for list in schedule.members().into_iter().filter_map(list) {
+                let mut integrations = list.iter().flat_map(|contact| entries(&contact.receiver));
+                if integrations.all(|entry| notice::settings(&entry.kind).is_none()) {
+                    let name = &list[0].receiver;
                     let text = format!(
                         "receiver {name:?} cannot send a handoff message; use a channel with a \
                          chat, email, SMS, push or webhook integration"
@@ -177,8 +183,10 @@ fn use_channel(
     let unknown = || at.problem("", OverrideError::UnknownSchedule(schedule.clone()).to_string());
     let schedule = all.schedules.get_mut(schedule).ok_or_else(unknown)?;
     if !all.channels.contains_key(via) {
-        let text =
-            format!("unknown channel {via:?}; add it to each person's via, or check the spelling");
+        let text = format!(
+            "unknown channel {via:?}; add it to each person's addresses or via, or check the \
+             spelling"
+        );
         return Err(at.problem("", text));
     }
     schedule.channels.insert(via.clone());

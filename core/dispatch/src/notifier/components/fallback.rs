@@ -1,12 +1,15 @@
 //! Fallback receivers (`on_failure`): they get a digest of the alerts that have been pending at
-//! every integration of another receiver for too long, and later their resolutions.
+//! every integration of another receiver for too long, and later their resolutions. The fallback of
+//! a schedule is one too, for the `on_call` receivers that have no `on_failure`.
 //!
 //! A digest is a notification like any other, under a group key of its own. So it is muted,
 //! deduplicated, retried and shared between cluster members in the same way.
 
 mod digest;
+mod later_entries;
 mod old_pages;
 mod overdue;
+mod people;
 mod update;
 
 use alloc::{
@@ -21,7 +24,7 @@ use campana_integrations::{Notification, NotificationAlert};
 use campana_labels::Labels;
 use campana_model::{
     digest_key::digest_labels,
-    nflog::{Key, Pending, hashes::sorted},
+    nflog::{Key, KeyKind, Pending, hashes::sorted},
     route::{GROUP_INTERVAL, REPEAT_INTERVAL},
 };
 
@@ -77,18 +80,29 @@ impl Fallbacks {
             }
             self.digests.push(digest);
         }
+        self.link_digests();
+    }
+
+    /// Gives each digest that replaces an `on_call` receiver the digests that go to its people.
+    fn link_digests(&mut self) {
+        let mut links = Vec::new();
+        for digest in &self.digests {
+            let on_call = [&digest.receiver].into_iter().chain(&digest.channels.on_call);
+            let feeder = (digest.group_key.clone(), digest.receiver.clone());
+            links.extend(on_call.filter_map(|name| Some((self.index_of(name)?, feeder.clone()))));
+        }
+        for (index, (group_key, receiver)) in links {
+            self.digests[index].feeders.insert(group_key, receiver);
+        }
     }
 
     pub(crate) fn next_at(&self) -> Option<Instant> {
         self.timers.next_at()
     }
 
-    /// Records that more alerts have been pending for a receiver `since` a time.
-    pub(crate) fn on_due(&mut self, since: Instant, receiver: &Arc<str>) {
-        let own = self.digests.binary_search_by(|digest| digest.failed.cmp(receiver)).ok();
-        let watching = self.watching.iter().copied();
-        let watching = watching.filter(|index| self.digests[*index].watched.contains(receiver));
-        for index in own.into_iter().chain(watching) {
+    /// Records that more alerts have been pending under a key `since` a time.
+    pub(crate) fn on_due(&mut self, config: &Config, since: Instant, key: &Key) {
+        for index in self.index_of(&key.receiver).into_iter().chain(self.watchers(config, key)) {
             let digest = &self.digests[index];
             flush_by(&mut self.timers, index, (since + digest.after).max(digest.quiet_until));
         }
@@ -139,7 +153,7 @@ impl Fallbacks {
         let digest = &mut self.digests[index];
         let Some(failed) = config.receiver(&digest.failed) else { return Vec::new() };
         let current = digest.current_receivers(cx);
-        let all = [&current[..], &digest.former_receivers(cx, &current)].concat();
+        let all = [&current[..], &digest.other_receivers(cx, &current)].concat();
         let keys = Keys { current: digest.keys(&current), all: digest.keys(&all) };
         match update::update(cx, digest, failed, &keys, position, pending) {
             Some(next_flush) => self.timers.set(index, next_flush),
@@ -150,7 +164,8 @@ impl Fallbacks {
         } else {
             self.in_use.insert(index);
         }
-        all
+        // A later entry of a contact list may have got its first page.
+        [&current[..], &digest.other_receivers(cx, &current)].concat()
     }
 
     /// Returns the notification of a digest for one receiver.
@@ -240,6 +255,24 @@ impl Fallbacks {
                 Some(DigestKey { replaced: self.replaced_receiver(key)?, key: key.clone() })
             })
             .collect()
+    }
+
+    /// Returns the digest that replaces a receiver.
+    fn index_of(&self, failed: &str) -> Option<usize> {
+        self.digests.binary_search_by(|digest| (*digest.failed).cmp(failed)).ok()
+    }
+
+    /// Returns the digests of the `on_call` receivers that can select the receiver of a key for its
+    /// group. For a group of a route, the cost does not grow with the number of teams.
+    fn watchers(&self, config: &Config, key: &Key) -> BTreeSet<usize> {
+        let watches = |index: &usize| self.digests[*index].watched.contains(&key.receiver);
+        if self.watching.is_empty() || key.kind() == KeyKind::Digest {
+            return self.watching.iter().copied().filter(watches).collect();
+        }
+        let routes = config.tree.routes_of(&key.group_key);
+        let steps = routes.filter_map(|route| config.extensions().steps.get(&route.receiver));
+        let on_call = steps.flat_map(|steps| steps.on_call.iter().chain(&steps.reach.on_call));
+        on_call.filter_map(|name| self.index_of(name)).filter(watches).collect()
     }
 
     fn find(&self, key: &Key) -> Option<&Digest> {

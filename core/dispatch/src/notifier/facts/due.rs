@@ -34,7 +34,7 @@ pub(crate) fn last_page(
 ) -> Option<Timestamp> {
     let schedule = cx.state.config.step_schedule(cx.records, period.end);
     let handoff_at = |on_call: &str| {
-        let channel = schedule.roster().selected(on_call, period.end).last()?;
+        let channel = schedule.roster().first_channel(on_call, period.end)?;
         schedule.roster().selected_since(on_call, channel, period.clone())
     };
     let last_of_route = |route: &Route| {

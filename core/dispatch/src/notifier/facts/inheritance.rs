@@ -98,7 +98,7 @@ impl<'c> HeldPage<'_, 'c> {
         }
         let mut heirs = Vec::new();
         for team in teams {
-            let people = schedule.roster().selected(&team, cx.state.now.wall);
+            let people = schedule.roster().selected_first(&team, cx.state.now.wall);
             let keys = people.flat_map(|name| keys_of(config.receiver(name), group_key.clone()));
             heirs.extend(keys.map(|key| Heir {
                 key,
@@ -248,7 +248,7 @@ impl<'c> HeldPage<'_, 'c> {
         let config = cx.state.config;
         let mut heirs = Vec::new();
         for route in routes {
-            let people = cx.schedule().roster().selected(&route.receiver, cx.state.now.wall);
+            let people = cx.schedule().roster().selected_first(&route.receiver, cx.state.now.wall);
             let people = people.map(|channel| (channel, Some(&route.receiver)));
             for (name, team) in people.chain([(&route.receiver, None)]) {
                 let keys = keys_of(config.receiver(name), self.firing.group_key(route));

@@ -82,7 +82,7 @@ pub(crate) struct Draft {
     pub(crate) may_repeat: bool,
     /// Why none of the firing alerts causes a repeat, if an acknowledgement or a step is the cause.
     pub(crate) no_repeat: Option<SkipReason>,
-    /// Whether it has an overdue step that is more than the first notification of a person.
+    /// Whether it has an overdue step of an escalation.
     pub(crate) is_escalation: bool,
     /// At an incident system, the alerts that have a step which it has not got, ascending.
     pub(crate) steps: Vec<u64>,

@@ -16,7 +16,7 @@ use crate::{
     delivery::Plan,
     notification_log::keys_of,
     notifier::facts::{due, messages::is_acknowledged, missed, page::Duty},
-    on_call::counts,
+    on_call::{contact_lists::has_begun, counts},
 };
 
 /// The effect of acknowledgements, steps and shifts on a notification.
@@ -28,7 +28,7 @@ pub(crate) struct Duties {
     by_alert: Vec<(u64, Duty)>,
     /// The alerts whose overdue step the destination has got under a former key.
     inherited_steps: BTreeSet<u64>,
-    /// Whether an overdue step is more than the first notification of a person.
+    /// Whether an overdue step comes from an escalation.
     pub(crate) is_escalation: bool,
     /// Whether a step is overdue, but waits for the peers' state or for a post of its alert.
     pub(crate) is_postponed: bool,
@@ -101,7 +101,7 @@ impl Duties {
                 Duty::Open
             };
             duties.is_escalation |=
-                duty == Duty::Step && overdue.is_some_and(|step| !step.is_first());
+                duty == Duty::Step && overdue.is_some_and(DueStep::is_escalation);
             duties.is_postponed |= is_postponed;
             duties.add(cx, key, copy.hash, duty);
         }
@@ -215,6 +215,11 @@ impl Steps<'_> {
     /// only keeps its incident open.
     fn has_reached_somebody(&self, copy: &NotificationAlert, step: &DueStep) -> bool {
         let Self { cx, key, source, .. } = *self;
+        if let Some(run) = &step.entry {
+            // A list that has begun runs to its end.
+            return self.has_reached_somebody(copy, &run.step)
+                && !has_begun(cx, &key.group_key, copy.hash, run);
+        }
         let config = cx.state.config;
         let schedules = &config.extensions().schedules;
         let channels = cx.log.used_channels(config, source, &key.group_key).into_iter();

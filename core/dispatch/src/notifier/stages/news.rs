@@ -101,7 +101,7 @@ fn add_escalation<'a>(
             continue;
         }
         let steps = schedule.steps(source, copy.hash, &copy.alert);
-        let due = schedule.last_due(&steps, &recipient).filter(|(_, step)| !step.is_first());
+        let due = schedule.last_due(&steps, &recipient).filter(|(_, step)| step.is_escalation());
         let Some((_, step)) = due else { continue };
         let configured = schedule.configured(source, &copy.alert);
         let earlier_steps = configured.filter(|other| other.after < step.after).count();
@@ -119,7 +119,8 @@ fn add_escalation<'a>(
 /// first one that its group notifies.
 fn duty<'a>(steps: Schedule<'a>, plan: &'a Plan, source: Option<&'a Arc<str>>) -> Option<Duty> {
     let own = &plan.log_key.receiver;
-    let selecting = steps.recipient(source, own, None).duties.into_iter().map(|(name, _)| name);
+    let on_call = source.into_iter().flat_map(|source| steps.on_call_receivers(source));
+    let selecting = on_call.filter(|receiver| steps.roster().selects(receiver, own, steps.now));
     let mut receivers =
         selecting.chain([own]).chain(steps.on_call_receivers(source.unwrap_or(own)));
     let schedule = receivers.find_map(|receiver| steps.schedules.schedule_of(receiver))?;

@@ -91,7 +91,7 @@ impl<'a> Schedule<'a> {
         let all = counts.flatten().flatten().flat_map(|(alert, start)| manual.since(alert, start));
         let own = all.filter(|(moved, _)| moved.to == step.position);
         let requests = own.map(|(_, request)| &**request);
-        requests.max_by_key(|request| (request.at, &request.id)).filter(|_| !step.is_first())
+        requests.max_by_key(|request| (request.at, &request.id)).filter(|_| step.is_escalation())
     }
 
     /// Returns whether a manual escalation has ended the acknowledgement that lasted `until` a

@@ -29,6 +29,12 @@ fn a_handoff_is_read_and_written() {
 }
 
 #[test]
+fn the_start_of_a_contact_list_is_read_and_written() {
+    let content = read("campana/contact-list", "00000000000000ff", &[("start", 7)], &[]);
+    assert_eq!(content, Content::ListStart(Timestamp::from_nanos(7)));
+}
+
+#[test]
 fn a_shortened_silence_is_read_and_written() {
     let content = read("campana/shortened-silence", "-", &[("updated", 1), ("end", 2)], &[]);
     let [updated_at, ends_at] = [1, 2].map(Timestamp::from_nanos);

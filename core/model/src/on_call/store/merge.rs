@@ -176,6 +176,7 @@ fn join(now: Timestamp, own: &Record, theirs: &Record, downtime: &Range<Timestam
             | Content::Handoff(..)
             | Content::HandPage(_)
             | Content::Heartbeat(_)
+            | Content::ListStart(_)
             | Content::ManualEscalation(_)
             | Content::Message(_)
             | Content::Notice

@@ -1,6 +1,12 @@
 //! One digest: its receivers and its alerts.
 
-use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use campana_base::{
@@ -30,7 +36,11 @@ pub(super) struct Digest {
     pub(super) channels: Reach,
     /// Those of the replaced receiver. If it has any, their failures count instead of its own.
     pub(super) watched: Reach,
+    /// The digests that can go to those people: the fallback receiver by the group key.
+    pub(super) feeders: BTreeMap<Arc<str>, Arc<str>>,
     pub(super) after: Duration,
+    /// Whether the fallback receiver is that of a schedule.
+    pub(super) is_default: bool,
     /// Until when further alerts are collected, so that they come together in one notification.
     pub(super) quiet_until: Instant,
     /// The alerts, ascending, and their hashes. They are kept in the store until they leave.
@@ -42,9 +52,9 @@ pub(super) struct Digest {
 
 /// The keys of a digest.
 pub(super) struct Keys {
-    /// Those of the fallback's integrations, and of the people whom it selects now.
+    /// Those of the fallback's integrations, and the first ones of the person whom it selects now.
     pub(super) current: Vec<Key>,
-    /// The same, and those of people who were on call before.
+    /// The same, and those of all other channels that have got the digest.
     pub(super) all: Vec<Key>,
 }
 
@@ -62,7 +72,9 @@ impl Digest {
             receiver: on_failure.receiver.clone(),
             channels: schedules.reach([&*on_failure.receiver]),
             watched: schedules.reach([&**failed]),
+            feeders: BTreeMap::new(),
             after: on_failure.after,
+            is_default: on_failure.is_default,
             quiet_until: now,
             members: Vec::new(),
             hashes: BTreeSet::new(),
@@ -70,15 +82,26 @@ impl Digest {
         }
     }
 
-    /// Returns the channels of the people whom the fallback selects now, and the fallback itself.
+    /// Returns the first channels of the person whom the fallback selects now, and itself.
     pub(super) fn current_receivers<'a>(&self, cx: &Context<'a>) -> Vec<&'a Receiver> {
         let config = cx.state.config;
-        let selected = cx.schedule().roster().selected(&self.receiver, cx.state.now.wall);
+        let selected = cx.schedule().roster().selected_first(&self.receiver, cx.state.now.wall);
         selected.chain([&self.receiver]).filter_map(|name| config.receiver(name)).collect()
     }
 
+    /// Returns the other entries of that person's contact list, each with its delay.
+    pub(super) fn later_receivers<'a>(&self, cx: &Context<'a>) -> Vec<(Duration, &'a Receiver)> {
+        let (config, now) = (cx.state.config, cx.state.now.wall);
+        let roster = cx.schedule().roster();
+        let contacts = roster.contacts(&self.receiver, now);
+        let later = contacts.filter(|(_, name)| {
+            roster.selected_first(&self.receiver, now).all(|first| first != *name)
+        });
+        later.filter_map(|(delay, name)| Some((delay, config.receiver(name)?))).collect()
+    }
+
     /// Returns the channels that have got the digest, and are not among the `current` ones.
-    pub(super) fn former_receivers<'a>(
+    pub(super) fn other_receivers<'a>(
         &self,
         cx: &Context<'a>,
         current: &[&Receiver],
@@ -102,6 +125,15 @@ impl Digest {
         receiver: &Receiver,
     ) -> Arc<[NotificationAlert]> {
         let mut unmuted = self.members.clone();
+        // A later entry of a contact list gets an alert only once that is due for it.
+        if self.later_receivers(cx).iter().any(|(_, later)| later.name == receiver.name) {
+            let keys = self.keys(&[receiver]);
+            unmuted.retain(|id| {
+                let hash = cx.state.alert(*id).nflog_hash;
+                let is_logged = |key| cx.log.get(key).is_some_and(|entry| entry.awaits(hash));
+                keys.iter().any(|key| cx.log.backlog(key).has_page(hash) || is_logged(key))
+            });
+        }
         unmuted.retain(|id| !self.is_muted(cx, Some(receiver), *id));
         cx.state.copy(&unmuted).iter().cloned().map(self.marker(cx)).collect()
     }

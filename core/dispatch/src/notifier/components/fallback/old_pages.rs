@@ -1,6 +1,6 @@
 //! The fallback receivers of pages that have left their group or digest, or must change hands.
 
-use alloc::{collections::BTreeSet, vec::Vec};
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use campana_base::time::Timestamp;
 use campana_labels::Labels;
@@ -10,17 +10,17 @@ use super::{Fallbacks, digest::Digest};
 use crate::{
     context::Context,
     notification_log::{OldPage, Origin, Stage},
-    notifier::facts::inheritance::Heir,
+    notifier::facts::{inheritance::Heir, reached::Firing},
 };
 
 impl Fallbacks {
     /// Returns the keys of the fallback receivers behind a key, and of those behind them.
     pub(crate) fn keys_behind(&self, cx: &Context<'_>, key: &Key) -> BTreeSet<Key> {
         let mut found = BTreeSet::new();
-        let mut unvisited = Vec::from_iter(self.replacing(cx, key));
-        while let Some(digest) = unvisited.pop() {
+        let mut unvisited = self.replacing(cx, key);
+        while let Some((digest, _)) = unvisited.pop() {
             let current = digest.current_receivers(cx);
-            let all = [&current[..], &digest.former_receivers(cx, &current)].concat();
+            let all = [&current[..], &digest.other_receivers(cx, &current)].concat();
             for fallback in digest.keys(&all) {
                 // Two schedules can select the same person, so a key can lead back to itself.
                 if found.insert(fallback.clone()) {
@@ -38,7 +38,14 @@ impl Fallbacks {
         cx: &Context<'_>,
         page: &OldPage,
     ) -> Option<(Timestamp, Vec<OldPage>)> {
-        let digests = Vec::from_iter(self.replacing(cx, &page.key));
+        let is_needed = |(digest, on_call): &(&Digest, Option<Arc<str>>)| {
+            on_call.as_ref().is_none_or(|on_call| {
+                let firing = &Firing::of_copy(cx, &page.copy);
+                !digest.is_needless(cx, (firing, &page.copy.alert), on_call, &page.key)
+            })
+        };
+        let digests = self.replacing(cx, &page.key).into_iter().filter(is_needed);
+        let digests = Vec::from_iter(digests.map(|(digest, _)| digest));
         let after = digests.iter().map(|digest| digest.after).min()?;
         // The failed receipts were another receiver's, so the fallback gets its own attempts.
         let origin = match page.origin {
@@ -66,7 +73,9 @@ impl Fallbacks {
     pub(crate) fn heirs(&self, cx: &Context<'_>, key: &Key) -> Option<Vec<Heir<'static>>> {
         let Some(digest) = self.find(key) else { return Some(Vec::new()) };
         let mut keys = digest.keys(&digest.current_receivers(cx));
-        if keys.contains(key) {
+        let mut later = digest.later_receivers(cx).into_iter();
+        let is_later = later.any(|(_, receiver)| receiver.name == key.receiver);
+        if keys.contains(key) || (is_later && cx.state.config.integration(key).is_some()) {
             return None;
         }
         if self.is_off_duty(cx, key) {
@@ -77,18 +86,15 @@ impl Fallbacks {
     }
 
     /// Returns the digests that replace the receiver of a key: its own, and those of the `on_call`
-    /// receivers that select it for that group.
-    fn replacing<'a>(&'a self, cx: &Context<'_>, key: &Key) -> impl Iterator<Item = &'a Digest> {
-        let own = self.digests.binary_search_by(|digest| digest.failed.cmp(&key.receiver)).ok();
-        let own = own.map(|index| &self.digests[index]).filter(|own| own.watched.is_empty());
-        let selects = |digest: &&Digest| {
-            let mut selected = cx.schedule().roster().selected(&digest.failed, cx.state.now.wall);
-            digest.group_key != key.group_key
-                && selected.any(|person| *person == key.receiver)
-                && cx.can_notify_for(key, &digest.failed)
-        };
-        let watching = self.watching.iter().map(|index| &self.digests[*index]);
-        own.into_iter().chain(watching.filter(selects))
+    /// receivers that select it for that group. Those come with the one that has it in its list.
+    fn replacing<'a>(&'a self, cx: &Context<'_>, key: &Key) -> Vec<(&'a Digest, Option<Arc<str>>)> {
+        let own = self.index_of(&key.receiver).map(|index| &self.digests[index]);
+        let own = own.filter(|own| own.watched.is_empty()).map(|own| (own, None));
+        let watching = self.watchers(cx.state.config, key).into_iter();
+        let watching = watching.map(|index| &self.digests[index]);
+        let selecting = (watching.filter(|digest| digest.group_key != key.group_key))
+            .filter_map(|digest| Some((digest, Some(digest.list_of(cx, key, cx.state.now.wall)?))));
+        own.into_iter().chain(selecting).collect()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     vec::Vec,
 };
 use core::time::Duration;
@@ -22,7 +23,7 @@ use campana_model::{
 use super::digest::{Digest, Keys};
 use crate::{
     context::Context,
-    notifier::facts::{due, peer_log::has_outlasted, retention::PENDING_GRACE},
+    notifier::facts::{due, peer_log::has_outlasted, reached::Firing, retention::PENDING_GRACE},
 };
 
 /// How long after a start, or after the warm-up, a receiver has for alerts that are overdue.
@@ -32,13 +33,15 @@ const STARTUP_GRACE: Duration = Duration::from_secs(2);
 /// attempt may still succeed.
 const FIRST_ATTEMPT_TIME: Duration = Duration::from_secs(2);
 
-/// The alerts that are pending on every integration of a receiver.
+/// The alerts that are pending on every integration of a receiver, or of a person's contact list.
 pub(super) struct Overdue<'a> {
     failed: &'a Receiver,
     /// `after`, and the wait for this member's turn.
     wait: Duration,
     /// By the hash of the alert.
     pages: BTreeMap<u64, PendingPage>,
+    /// The contact lists at which alerts are pending: the `on_call` receiver, and one of its keys.
+    lists: Vec<(Arc<str>, Key)>,
 }
 
 /// The times of one pending alert. If it is pending in several groups, the least value counts.
@@ -48,6 +51,8 @@ struct PendingPage {
     due: Instant,
     /// Since when every integration of the failed receiver has had a pending notification.
     since: Timestamp,
+    /// The index of its contact list, if it is pending for a person.
+    list: Option<usize>,
 }
 
 impl<'a> Overdue<'a> {
@@ -63,26 +68,35 @@ impl<'a> Overdue<'a> {
         open: &BTreeSet<u64>,
     ) -> Self {
         let now = cx.state.now;
-        let mut pages = BTreeMap::new();
+        let (mut pages, mut lists) = (BTreeMap::new(), Vec::new());
         // After a start, alerts can be overdue at once. The failed receiver is still tried first.
         let first_due = first_turn + digest.after.min(STARTUP_GRACE);
         for (key, own) in pending.iter() {
-            let Some((receiver, hashes)) = watched(cx, failed, digest, key, own) else { continue };
+            let Some(Watched { receivers, on_call, hashes }) =
+                watched(cx, failed, digest, key, own)
+            else {
+                continue;
+            };
             // An alert counts only if it is pending on every integration of the receiver, and its
             // wait begins with the integration that has been pending for the shortest time.
-            let all = receiver.log_keys(key.group_key.clone()).map(|key| pending.get(&key));
+            let all = receivers.iter().flat_map(|own| own.log_keys(key.group_key.clone()));
+            let all = all.map(|key| pending.get(&key));
             let Some(all) = all.collect::<Option<Vec<_>>>() else { continue };
             let since = all.iter().map(|pending| pending.since).max().unwrap_or(own.since);
             let due = (now.instant + (since + wait).since(now.wall)).max(first_due);
-            let page = PendingPage { due, since };
+            let page = PendingPage { due, since, list: on_call.is_some().then_some(lists.len()) };
+            lists.extend(on_call.map(|on_call| (on_call, key.clone())));
             for &hash in hashes {
                 if all.iter().all(|pending| has(&pending.alerts, hash)) {
                     pages.entry(hash).and_modify(|old| *old = page.min(*old)).or_insert(page);
                 }
             }
         }
-        let mut found = Self { failed, wait, pages };
-        found.shorten_waits_if_down(cx, digest, open);
+        let mut found = Self { failed, wait, pages, lists };
+        // The health of an `on_call` receiver is that of its team channel.
+        if !digest.is_default {
+            found.shorten_waits_if_down(cx, digest, open);
+        }
         found
     }
 
@@ -110,6 +124,21 @@ impl<'a> Overdue<'a> {
         self.pages.contains_key(&hash)
     }
 
+    /// Returns since when an alert has been pending, unless its person has got it otherwise.
+    pub(super) fn unreached_since(
+        &self,
+        cx: &Context<'_>,
+        digest: &Digest,
+        entry: &alert::Entry,
+    ) -> Option<Timestamp> {
+        let page = self.pages.get(&entry.nflog_hash)?;
+        let is_needless = page.list.is_some_and(|index| {
+            let (on_call, key) = &self.lists[index];
+            digest.is_needless(cx, (&Firing::of_alert(cx, entry), &entry.alert), on_call, key)
+        });
+        (!is_needless).then_some(page.since)
+    }
+
     /// Returns when the first alert is or was due for the fallback.
     pub(super) fn next(&self) -> Option<Instant> {
         self.pages.values().map(|page| page.due).min()
@@ -131,10 +160,13 @@ impl<'a> Overdue<'a> {
     ) -> bool {
         let now = cx.state.now;
         let hash = entry.nflog_hash;
-        let Some(&PendingPage { due, since }) = self.pages.get(&hash) else { return false };
+        let Some(&page @ PendingPage { due, since, .. }) = self.pages.get(&hash) else {
+            return false;
+        };
         let is_resolved = entry.alert.is_resolved(now.wall);
         let is_left_out = |key| is_left_out(cx, key, current, entry, since);
         let renewed = match (is_resolved, is_open) {
+            _ if due <= now.instant && self.unreached_since(cx, digest, entry).is_none() => None,
             // It fires, and the fallback lacks it.
             (false, false) => Some(due),
             // It fires, and the fallback has it. Only a new page is forwarded again.
@@ -158,7 +190,7 @@ impl<'a> Overdue<'a> {
         let held = cx.state.held_until(&entry.alert).map(|at| at + digest.after.min(STARTUP_GRACE));
         let due = renewed.map(|at| at.max(due).max(held.unwrap_or_default()));
         // A page that is not to be forwarded gets the current time, which `next_after` ignores.
-        self.pages.insert(hash, PendingPage { due: due.unwrap_or(now.instant), since });
+        self.pages.insert(hash, PendingPage { due: due.unwrap_or(now.instant), ..page });
         due.is_some_and(|at| at <= now.instant)
     }
 
@@ -227,7 +259,12 @@ impl<'a> Overdue<'a> {
 
 /// Returns whether an integration of the fallback has got a resolved alert that has been pending
 /// `since` a time, from a peer or from the last run.
-fn was_delivered(cx: &Context<'_>, key: &Key, entry: &alert::Entry, since: Timestamp) -> bool {
+pub(super) fn was_delivered(
+    cx: &Context<'_>,
+    key: &Key,
+    entry: &alert::Entry,
+    since: Timestamp,
+) -> bool {
     let hash = entry.nflog_hash;
     let start = firing::earliest_start(&entry.alert);
     // An alert that flaps while it is pending is delivered once. So the resolution of an earlier
@@ -264,34 +301,33 @@ fn is_left_out(
     notified_at.is_none_or(|at| at < since) && current.iter().any(has_alert)
 }
 
-/// Returns the receiver of a key, and its pending alerts that count as failures of `failed`.
+/// The pending alerts of one key that count as failures of a replaced receiver.
+struct Watched<'a, 'p> {
+    /// The receivers that must all lack an alert: that of the key, or those of its contact list.
+    receivers: Vec<&'a Receiver>,
+    /// The receiver that selects the contact list.
+    on_call: Option<Arc<str>>,
+    hashes: &'p [u64],
+}
+
 fn watched<'a, 'p>(
     cx: &Context<'a>,
     failed: &'a Receiver,
     digest: &Digest,
     key: &Key,
     pending: &'p Pending,
-) -> Option<(&'a Receiver, &'p [u64])> {
+) -> Option<Watched<'a, 'p>> {
     if digest.watched.is_empty() {
-        return (key.receiver == failed.name).then_some((failed, &pending.alerts));
+        let own = || Watched { receivers: [failed].into(), on_call: None, hashes: &pending.alerts };
+        return (key.receiver == failed.name).then(own);
     }
-    // `failed` has an `on_call` key, so the failures of the people that it can select count.
-    digest.watched.get(&key.receiver)?;
-    let config = cx.state.config;
-    let roster = cx.schedule().roster();
-    // The person may also be on call for other teams, or at another level. A page counts only if
-    // its group can notify `failed`, and `failed` selects the person.
-    if !cx.can_notify_for(key, &failed.name) {
-        return None;
-    }
-    let is_selected = |at| roster.selected(&failed.name, at).any(|person| *person == key.receiver);
-    let hashes = if is_selected(cx.state.now.wall) {
-        &pending.alerts
-    } else if is_selected(pending.since) {
-        // The shift has ended since the notification became due. Later alerts do not count.
-        &pending.oldest
-    } else {
-        return None;
-    };
-    Some((config.receiver(&key.receiver)?, hashes))
+    // `failed` has an `on_call` key, so the failures of the people that it can select count. If the
+    // shift has ended since the notification became due, later alerts do not.
+    let times = [(cx.state.now.wall, &pending.alerts), (pending.since, &pending.oldest)];
+    times.into_iter().find_map(|(at, hashes)| {
+        let on_call = digest.list_of(cx, key, at)?;
+        let names = cx.schedule().roster().selected(&on_call, at);
+        let receivers = names.filter_map(|name| cx.state.config.receiver(name)).collect();
+        Some(Watched { receivers, on_call: Some(on_call), hashes })
+    })
 }

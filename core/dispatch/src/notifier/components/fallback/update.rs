@@ -13,6 +13,7 @@ use campana_model::nflog::{Key, Notified, Pending, hashes::sorted};
 
 use super::{
     digest::{Digest, Keys},
+    later_entries,
     overdue::Overdue,
 };
 use crate::{
@@ -72,7 +73,8 @@ pub(super) fn update(
         digest.quiet_until = now.instant + FALLBACK_INTERVAL.saturating_sub(lead);
         make_pending(cx, &keys.current, &joined, &overdue);
     }
-    next_flush(cx, digest, &overdue)
+    let next_entry = later_entries::make_pending(cx, digest, keys, &overdue);
+    earliest(next_entry, next_flush(cx, digest, &overdue))
 }
 
 /// Returns the alerts that the fallback has, or is due to get.

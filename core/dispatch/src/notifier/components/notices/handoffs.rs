@@ -187,7 +187,13 @@ fn notices(
     let now = cx.state.now;
     let roster = cx.schedule().roster();
     let person = roster.schedules.person(roster.on_call(schedule, now.wall)?)?;
-    let receiver = cx.state.config.receiver(person.via.get(schedule.handoff_via.as_ref()?)?)?;
+    // Of a list, the first entry that can carry a quiet message gets it.
+    let list = person.via.get(schedule.handoff_via.as_ref()?)?;
+    let mut receivers =
+        list.iter().filter_map(|contact| cx.state.config.receiver(&contact.receiver));
+    let receiver = receivers.find(|receiver| {
+        receiver.integrations.iter().any(|own| notice::handoff_settings(&own.kind).is_some())
+    })?;
     let alert = alert(cx, &schedule.name, &person.name, at);
     let notification = Notification {
         receiver: receiver.name.clone(),
