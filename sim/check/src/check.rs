@@ -6,6 +6,7 @@
 mod answers;
 mod calls;
 mod comparison;
+mod contact_lists;
 mod deadline;
 mod delivery;
 mod duplicates;
@@ -37,10 +38,11 @@ pub use self::{
 };
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 23] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 24] = [
     answers::check,
     calls::check,
     comparison::check,
+    contact_lists::check,
     delivery::check,
     duplicates::check,
     escalation::check,

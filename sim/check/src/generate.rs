@@ -1,6 +1,7 @@
 //! The generator: turns a profile and a seed into a [`Schedule`].
 
 mod alerts;
+mod contacts;
 mod faults;
 mod flushes;
 mod grid;
@@ -30,6 +31,8 @@ pub enum Profile {
     Workload,
     /// As `Mixed`, but always with an on-call schedule.
     Schedules,
+    /// Contact lists with handoffs, and people who cannot be reached.
+    Lists,
 }
 
 /// Restrictions on the schedules of all profiles but `Flushes` and `Workload`.
@@ -49,7 +52,7 @@ pub struct Bounds {
 
 impl Profile {
     /// All profiles, with their names on the command line.
-    pub const ALL: [(&str, Self); 7] = [
+    pub const ALL: [(&str, Self); 8] = [
         ("mixed", Self::Mixed),
         ("swarm", Self::Swarm),
         ("delivery", Self::Delivery),
@@ -57,6 +60,7 @@ impl Profile {
         ("flushes", Self::Flushes),
         ("workload", Self::Workload),
         ("schedules", Self::Schedules),
+        ("lists", Self::Lists),
     ];
 }
 
@@ -87,6 +91,7 @@ pub fn generate_within(profile: Profile, seed: u64, bounds: &Bounds) -> Schedule
         Profile::Delivery => (random::generate(&random::DELIVERY, seed, bounds), 0.1),
         Profile::OnCall => (random::generate(&random::ON_CALL, seed, bounds), 1.0 / 3.0),
         Profile::Flushes => (flushes::generate(seed), 0.1),
+        Profile::Lists => return contacts::add(random::generate(&random::LISTS, seed, bounds)),
         Profile::Workload => {
             return workload::Workload::new(seed, workload::Faults::ALL)
                 .with_on_call()

@@ -23,7 +23,7 @@ use self::sweep::KnownFailures;
 const USAGE: &str = "\
 usage: campana-sim run --seed N [options]      one seed
        campana-sim many --seeds N [options]    many seeds, and a summary
-       campana-sim explore --seeds N [options] new seeds in six profiles; it fails on a lost page,
+       campana-sim explore --seeds N [options] new seeds in most profiles; it fails on a lost page,
                                                an aborted run, or violations in over 1 run in 100
        campana-sim run --file PATH [options]   a schedule that --save has written
        campana-sim tamper --seeds N [--at-least PERCENT] [--lost-at-least PERCENT] [options]
@@ -39,8 +39,8 @@ usage: campana-sim run --seed N [options]      one seed
                                                membership against SWIM and Lifeguard
        campana-sim soak [--short]              90 days, or 6, in which no cost may grow
 
-options: --profile NAME     mixed (the default), swarm, delivery, on-call, flushes, workload or
-                            schedules; --only is another name for this option
+options: --profile NAME     mixed (the default), swarm, delivery, on-call, flushes, workload,
+                            schedules or lists; --only is another name for this option
          --nodes K          the number of members (random)
          --settings WORD    drawn for random flags, plain for the defaults (drawn)
          --duration TIME    how long alerts and faults begin at most (30m)

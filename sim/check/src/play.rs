@@ -1,6 +1,7 @@
 //! The player: runs a [`Schedule`] against simulated campana members.
 
 mod attempts;
+mod contacts;
 mod pages;
 mod replies;
 mod requests;
@@ -16,7 +17,9 @@ use self::requests::Requests;
 use crate::{
     defaults::default_settings,
     run::{Flush, LoggedError, Run},
-    schedule::{Alert, Config, Cut, Event, Outage, OutageKind, Responder, Schedule, Settings},
+    schedule::{
+        Alert, Config, Cut, Event, Outage, OutageKind, Responder, Schedule, Settings, Team,
+    },
 };
 
 /// How many seconds after the end of a run the members must agree.
@@ -61,6 +64,7 @@ pub fn play_on_fleet(schedule: &Schedule, traces: bool) -> Result<(Run<'_>, Flee
         escalations: requests.escalations,
         pages: requests.pages.into_iter().map(|client| client.receipt).collect(),
         page_attempts: pages::attempts(fleet.world.receivers(), schedule),
+        contact_attempts: contacts::attempts(fleet.world.receivers(), schedule),
         replies: replies::logged(&fleet, schedule),
         notices: attempts::notices(fleet.world.receivers()),
         substitute: requests.substitute,
@@ -148,6 +152,9 @@ fn start(schedule: &Schedule, traces: bool) -> Result<Fleet, String> {
     }
     for (recipient, webhook) in schedule.paging.iter().flat_map(|paging| &paging.webhooks) {
         world.receivers_mut().script(recipient.url(), Responder::new(webhook.clone()));
+    }
+    for (contact, entry) in schedule.team.iter().flat_map(Team::entries) {
+        world.receivers_mut().script(contact.url(), Responder::new(entry.webhook.clone()));
     }
     Ok(fleet)
 }

@@ -4,7 +4,7 @@ mod timeline;
 
 use std::sync::Arc;
 
-use crate::schedule::{Attempt, PageRequest, Recipient, Response, Role, Schedule};
+use crate::schedule::{Attempt, Contact, PageRequest, Recipient, Response, Role, Schedule};
 
 /// A schedule and everything that the webhooks, the clients and the logs saw of it.
 #[derive(Clone, Debug)]
@@ -25,6 +25,8 @@ pub struct Run<'a> {
     pub pages: Vec<PageReceipt>,
     /// The alerts of the requests that have a page or go to a recipient of pages, in order.
     pub page_attempts: Vec<PageAttempt>,
+    /// The alerts of the requests to the team with contact lists, in order.
+    pub contact_attempts: Vec<ContactAttempt>,
     /// The replies that the members have logged.
     pub replies: Vec<Reply>,
     /// The time and the webhook of each SMS that is the notice of an acknowledgement.
@@ -94,6 +96,25 @@ pub struct PageAttempt {
     pub fires: bool,
     /// Whether the request may be about something else: a resolution or another page.
     pub is_listed: bool,
+    /// The webhook's response.
+    pub response: Response,
+    /// Whether the sender still waited when the response arrived.
+    pub is_answered: bool,
+}
+
+/// One alert in a request to the team with contact lists.
+#[derive(Clone, Copy, Debug)]
+pub struct ContactAttempt {
+    /// When the request arrived or the connection was refused.
+    pub at: f64,
+    /// The sender.
+    pub member: usize,
+    /// The receiver.
+    pub contact: Contact,
+    /// The index of the alert.
+    pub alert: usize,
+    /// Whether it is sent as firing.
+    pub fires: bool,
     /// The webhook's response.
     pub response: Response,
     /// Whether the sender still waited when the response arrived.

@@ -7,6 +7,7 @@
 mod actions;
 mod attempt;
 mod config;
+mod contacts;
 mod faults;
 mod paging;
 mod posts;
@@ -24,6 +25,7 @@ pub use self::{
     actions::{Acknowledgement, Alert, Beat, Escalation, Post, Selector, Silence, Timestamps},
     attempt::Attempt,
     config::{Config, Layout, Settings},
+    contacts::{Contact, Entry, Team},
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
     paging::{Page, PageRequest, Paging, Recipient},
     posts::{Ending, Sender},
@@ -69,6 +71,8 @@ pub struct Schedule {
     pub poll_faults: Vec<Span>,
     /// An on-call schedule.
     pub rota: Option<Rota>,
+    /// A schedule whose people have contact lists.
+    pub team: Option<Team>,
     /// The beats of the heartbeat.
     pub beats: Vec<Beat>,
     /// The periods in which a member does not run, in order. Those of one member do not overlap.

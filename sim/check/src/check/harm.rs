@@ -22,12 +22,13 @@ pub enum Harm {
 }
 
 /// The harm of the checks whose names begin with a text. The first match applies.
-const BY_NAME: [(&str, Harm); 37] = [
+const BY_NAME: [(&str, Harm); 40] = [
     ("operation: the run completes", Harm::Aborted),
     ("lost page:", Harm::LostPage),
     ("calls: a due alert", Harm::LatePage),
     ("calls: due again", Harm::LatePage),
     ("comparison:", Harm::LatePage),
+    ("contact lists: a due", Harm::LatePage),
     ("delivery:", Harm::LatePage),
     ("escalation: a due step", Harm::LatePage),
     ("fallback: an overdue", Harm::LatePage),
@@ -41,6 +42,7 @@ const BY_NAME: [(&str, Harm); 37] = [
     ("schedules:", Harm::LatePage),
     ("answers: an answer acknowledges", Harm::NeedlessPage),
     ("calls: none", Harm::NeedlessPage),
+    ("contact lists: only", Harm::NeedlessPage),
     ("escalation:", Harm::NeedlessPage),
     ("fallback:", Harm::NeedlessPage),
     ("false page:", Harm::NeedlessPage),
@@ -54,6 +56,7 @@ const BY_NAME: [(&str, Harm); 37] = [
     ("withdrawal: an ended", Harm::NeedlessPage),
     ("group status: a firing group", Harm::Resolution),
     ("group status: no group begins", Harm::Resolution),
+    ("contact lists: a sent entry", Harm::Resolution),
     ("resolution:", Harm::Resolution),
     ("answers: one notice", Harm::Duplicate),
     ("calls: they do not overlap", Harm::Duplicate),

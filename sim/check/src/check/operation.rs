@@ -17,6 +17,9 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                         .iter()
                         .chain(&run.old_summaries)
                         .any(|it| past.contains(it.at) && !facts.is_confirmed(it))
+                    || run.contact_attempts.iter().any(|sent| {
+                        past.contains(sent.at) && !(sent.response.is_success() && sent.is_answered)
+                    })
                     || run.page_attempts.iter().any(|sent| {
                         past.contains(sent.at) && !(sent.response.is_success() && sent.is_answered)
                     })

@@ -96,6 +96,9 @@ pub(super) const ON_CALL: Odds = Odds {
     ..MIXED
 };
 
+pub(super) const LISTS: Odds =
+    Odds { stream: 34, fallback: 0.0, limit: 0.0, script: 0.0, ..ON_CALL };
+
 /// A schedule in the making.
 pub(super) struct Generator<'a> {
     pub(super) odds: &'a Odds,

@@ -44,6 +44,7 @@ impl Run<'_> {
         add("Network", differences(link, &Link::default()));
         add("Disk delay", differences(&self.schedule.disk_delay, &0.0));
         add("On-call schedule", differences(rota, &None));
+        add("Contact lists", differences(&self.schedule.team, &None));
         if let Some(paging) = &self.schedule.paging {
             add("Paged receiver", format!("after {}, handoff {:?}", paging.after, paging.handoff));
             for (recipient, webhook) in &paging.webhooks {
@@ -89,6 +90,18 @@ impl Run<'_> {
             let before = last_failure
                 .insert((sent.member, sent.recipient, sent.page, sent.original), text.clone());
             if sent.response.is_success() || before.as_ref() != Some(&text) {
+                lines.push((sent.at, format!("  {text}")));
+            }
+        }
+        let mut last_results = BTreeMap::new();
+        for sent in &self.contact_attempts {
+            let sign = if sent.fires { '+' } else { '-' };
+            let (label, response) = (self.schedule.alerts[sent.alert].label(), sent.response);
+            let text =
+                format!("m{} -> {:?}: {sign}{label}, {response:?}", sent.member, sent.contact);
+            let before =
+                last_results.insert((sent.member, sent.contact.url(), sent.alert), text.clone());
+            if response.is_success() || before.as_ref() != Some(&text) {
                 lines.push((sent.at, format!("  {text}")));
             }
         }

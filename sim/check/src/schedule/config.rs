@@ -3,7 +3,9 @@
 use campana_sim_world::{chat_settings, phone_settings};
 use serde::{Deserialize, Serialize};
 
-use super::{BEGINS_AT, Medium, NEW_PATH, Paging, Role, Rota, Schedule, Selector, Span, Webhook};
+use super::{
+    BEGINS_AT, Medium, NEW_PATH, Paging, Role, Rota, Schedule, Selector, Span, Team, Webhook,
+};
 
 /// The settings that no reload changes. Durations are in seconds.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -135,6 +137,10 @@ impl Schedule {
             let routes = rota.routes(config.quiet.map_or("", |_| "quiet"));
             text = text.replace("  routes:\n", &format!("  routes:\n{routes}"));
         }
+        if self.team.is_some() {
+            let route = Team::route(config.quiet.map_or("", |_| "quiet"));
+            text = text.replace("  routes:\n", &format!("  routes:\n{route}"));
+        }
         if config.inhibits {
             text += "inhibit_rules:\n- {source_matchers: [alertname=Group0], \
                      target_matchers: [alertname=Group1], equal: [instance]}\n";
@@ -150,6 +156,7 @@ impl Schedule {
         roles.retain(|it| !config.lacks_step || *it != Role::Step(1));
         text.extend(roles.into_iter().map(|role| self.receiver(role, config, &url)));
         text.extend(self.paging.as_ref().map(Paging::receivers));
+        text.extend(self.team.as_ref().map(|_| Team::receivers()));
         text
     }
 
@@ -187,6 +194,9 @@ impl Schedule {
         }
         if let Some(paging) = &self.paging {
             paging.extend(&mut text);
+        }
+        if let Some(team) = &self.team {
+            team.extend(&mut text);
         }
         text
     }

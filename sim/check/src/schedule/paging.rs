@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Span, Webhook, rota::local_time};
+use super::{
+    Span, Webhook,
+    rota::{WITHOUT_FALLBACK, local_time},
+};
 
 /// The receiver [`Paging::RECEIVER`], and its pages. No route leads to it, so the notifications of
 /// all other receivers must be as without pages.
@@ -118,14 +121,7 @@ impl Paging {
 
     /// Adds its elements to the sections of an extensions file.
     pub(super) fn extend(&self, text: &mut String) {
-        let mut add = |section: &str, elements: String| {
-            let heading = format!("{section}:\n");
-            let found = format!("\n{text}").find(&format!("\n{heading}"));
-            match found {
-                Some(start) => text.insert_str(start + heading.len(), &elements),
-                None => *text += &(heading + &elements),
-            }
-        };
+        let mut add = |section: &str, elements: String| add_to_section(text, section, elements);
         let (receiver, after) = (Self::RECEIVER, self.after);
         // A page that matches no escalation of its receiver takes the first.
         let escalation = format!(
@@ -134,10 +130,8 @@ impl Paging {
         );
         add("escalations", escalation);
         let Some(handoff) = self.handoff else { return };
-        add(
-            "receivers",
-            format!("- {{name: {receiver}, on_call: {{schedule: help, via: page}}}}\n"),
-        );
+        let on_call = "on_call: {schedule: help, via: page}";
+        add("receivers", format!("- name: {receiver}\n  {on_call}\n{WITHOUT_FALLBACK}"));
         let mut schedule =
             "- name: help\n  location: UTC\n  fallback: pagedFirst\n  rotations:\n".to_owned();
         for (person, from) in [(Recipient::First, -3600.0), (Recipient::Successor, handoff)] {
@@ -146,5 +140,14 @@ impl Paging {
             schedule += &format!("  - {{from: {from}, every: 1h, people: [{person:?}]}}\n");
         }
         add("schedules", schedule);
+    }
+}
+
+/// Adds elements to a section of an extensions file, which is created if it is missing.
+pub(super) fn add_to_section(text: &mut String, section: &str, elements: String) {
+    let heading = format!("{section}:\n");
+    match format!("\n{text}").find(&format!("\n{heading}")) {
+        Some(start) => text.insert_str(start + heading.len(), &elements),
+        None => *text += &(heading + &elements),
     }
 }

@@ -4,6 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{BEGINS_AT, Role, Schedule, Span};
 
+/// The key that keeps the failures of an `on_call` receiver from the fallback of its schedule. That
+/// is also a person here, so only the [`Team`](super::Team) has the default.
+pub(super) const WITHOUT_FALLBACK: &str = "  on_failure: {receiver: nobody}\n";
+
 /// The rotations and the escalation of a team. It has a route of its own, whose groups no reload
 /// changes. Its channels are the webhooks of [`Role::Person`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -106,7 +110,8 @@ impl Rota {
         for (level, name) in Self::LEVELS.into_iter().enumerate() {
             let on_call = format!("{{schedule: db, via: page, next: {}}}", level > 0);
             text += &format!("- name: {name}\n  on_call: {on_call}\n");
-            text += &schedule.on_failure(Role::LevelFallback(level));
+            let on_failure = schedule.on_failure(Role::LevelFallback(level));
+            text += if on_failure.is_empty() { WITHOUT_FALLBACK } else { &on_failure };
         }
         text += "people:\n";
         for person in 0..Self::EVERYONE {

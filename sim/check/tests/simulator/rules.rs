@@ -5,6 +5,7 @@ mod calls;
 mod changes;
 mod clocks;
 mod cluster;
+mod contact_lists;
 mod escalation;
 mod fallback;
 mod false_pages;
@@ -38,6 +39,7 @@ mod restored;
 mod retention;
 mod schedules;
 mod single_posts;
+mod unreached;
 
 use std::time::Duration;
 

@@ -1,0 +1,158 @@
+//! People who cannot be reached (docs/reference/on-call.md#a-person-who-cannot-be-reached).
+
+use super::{
+    DAY, HOUR, Test,
+    contact_lists::{BACKUP, Edit, TWIN, started},
+    responds,
+};
+
+const ANN: [&str; 3] = ["ann-push", "ann-sms", "ann-call"];
+const PLAIN: Edit = ("db, via: urgent}}", "db, via: push}}");
+const ON_FAILURE: Edit =
+    ("db, via: urgent}}", "db, via: urgent}, on_failure: {receiver: boss, after: 1m}}");
+
+/// Posts `A/a` while some hosts fail.
+fn failing(members: u32, edits: &[Edit], hosts: &[&str]) -> Test {
+    let mut test = started(members, edits);
+    test.break_hosts(hosts);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test
+}
+
+#[test]
+fn the_fallback_gets_the_alert_five_minutes_after_the_final_entry_and_then_its_resolution() {
+    for members in [1, 3] {
+        let mut test = failing(members, &[], &ANN);
+        test.assert_sent(HOUR, "601 everyone");
+        test.post_at(HOUR, "A/a", 0.0, HOUR);
+        test.until(3.0 * HOUR);
+        assert_eq!(test.alerts("everyone"), ["+A/a", "-A/a"]);
+    }
+    failing(1, &[PLAIN], &ANN).assert_sent(HOUR, "301 everyone");
+}
+
+#[test]
+fn an_alert_that_resolves_unseen_reaches_the_fallback_once() {
+    let mut test = failing(1, &[], &ANN);
+    test.post_at(30.0, "A/a", 0.0, 30.0);
+    test.until(3.0 * HOUR);
+    assert_eq!(test.alerts("everyone"), ["+A/a", "-A/a"]);
+    assert_eq!(test.delivered("everyone")[0].0, 601);
+}
+
+#[test]
+fn one_working_channel_wakes_nobody_else_even_when_the_other_pages_are_old() {
+    for edits in [&[][..], &[ON_FAILURE]] {
+        for working in ANN {
+            let broken = Vec::from_iter(ANN.into_iter().filter(|host| *host != working));
+            let mut test = failing(1, edits, &broken);
+            test.post_at(HOUR, "A/a", 0.0, HOUR);
+            test.until(4.0 * HOUR);
+            assert_eq!(test.alerts(working), ["+A/a", "-A/a"]);
+            assert_eq!([test.alerts("everyone"), test.alerts("boss")].concat(), [""; 0]);
+        }
+    }
+}
+
+#[test]
+fn a_channel_that_another_route_reaches_counts_too() {
+    let second = (
+        "- {name: backup,",
+        "- {name: second, on_call: {schedule: db, via: call}}\n- {name: backup,",
+    );
+    failing(1, &[PLAIN, TWIN, second], &["ann-push"]).assert_sent(HOUR, "40 ann-call");
+}
+
+#[test]
+fn an_on_failure_takes_the_place_of_the_fallback() {
+    failing(1, &[ON_FAILURE], &ANN).assert_sent(HOUR, "361 boss");
+    let of_channel = ("name: sms,", "name: sms, on_failure: {receiver: boss, after: 1m},");
+    failing(1, &[of_channel], &ANN).assert_sent(HOUR, "181 boss");
+}
+
+#[test]
+fn a_fallback_that_is_the_failing_channel_is_skipped() {
+    let mut test = failing(1, &[PLAIN, ("fallback: everyone", "fallback: ann/push")], &ANN);
+    test.until(900.0);
+    test.set("ann-push", responds(200, None, 0.0));
+    test.until(HOUR);
+    assert_eq!(test.alerts("ann-push"), ["+A/a"]);
+}
+
+#[test]
+fn the_fallback_gets_an_alert_once_although_the_backup_is_cut_off_too() {
+    let all = [&ANN[..], &["bob-call", "bob-push"]].concat();
+    let mut test = failing(1, &[BACKUP], &all);
+    test.post_at(HOUR, "A/a", 0.0, HOUR);
+    test.until(3.0 * HOUR);
+    assert_eq!(test.alerts("everyone"), ["+A/a", "-A/a"]);
+    let expected = "1 ann-push, 121 ann-sms, 301 ann-call, 961 everyone";
+    failing(1, &[BACKUP], &all[3..]).assert_sent(HOUR, expected);
+}
+
+#[test]
+fn an_acknowledgement_a_recovery_or_a_handoff_spares_the_fallback() {
+    let mut test = failing(1, &[], &ANN);
+    test.until(500.0);
+    test.acknowledge(0, "2h");
+    test.assert_sent(HOUR, "");
+
+    let mut test = failing(1, &[], &ANN);
+    test.until(500.0);
+    test.set("ann-sms", responds(200, None, 0.0));
+    test.until(HOUR);
+    assert_eq!([test.alerts("ann-sms"), test.alerts("everyone")].concat(), ["+A/a"]);
+
+    let mut test = failing(1, &[], &ANN);
+    test.hand_to(590.0, "bob");
+    test.assert_sent(HOUR, "590 bob-call, 650 bob-push");
+}
+
+#[test]
+fn the_wait_outlasts_a_restart() {
+    let mut test = failing(1, &[], &ANN);
+    test.stop_at(400.0, 0);
+    test.start_at(450.0, 0);
+    test.assert_sent(HOUR, "601 everyone");
+}
+
+#[test]
+fn the_fallback_of_another_schedule_of_the_same_person_gets_nothing() {
+    let web = "schedules:\n- {name: web, location: UTC, fallback: boss, rotations: \
+               [{from: 2026-01-01, every: 1w, people: [ann]}]}";
+    let second = (
+        "- {name: backup,",
+        "- {name: second, on_call: {schedule: web, via: push}}\n- {name: backup,",
+    );
+    failing(1, &[("schedules:", web), second], &ANN).assert_sent(HOUR, "601 everyone");
+}
+
+#[test]
+fn a_person_who_is_the_fallback_begins_at_their_first_entry() {
+    const MANAGERS: [Edit; 3] = [
+        ("fallback: everyone", "fallback: second"),
+        (
+            "schedules:",
+            "schedules:\n- {name: leads, location: UTC, fallback: boss, rotations: \
+             [{from: 2026-01-01, every: 1w, people: [bob]}]}",
+        ),
+        (
+            "- {name: backup,",
+            "- {name: second, on_call: {schedule: leads, via: urgent}}\n- {name: backup,",
+        ),
+    ];
+    for members in [1, 2] {
+        let mut test = failing(members, &MANAGERS, &ANN);
+        test.assert_sent(HOUR, "601 bob-call, 661 bob-push");
+        test.post_at(HOUR, "A/a", 0.0, HOUR);
+        test.until(3.0 * HOUR);
+        assert_eq!([test.alerts("bob-call"), test.alerts("bob-push")], [["+A/a", "-A/a"]; 2]);
+    }
+    let mut test = failing(1, &MANAGERS, &ANN);
+    test.until(630.0);
+    test.acknowledge(0, "2h");
+    test.assert_sent(HOUR, "601 bob-call");
+
+    let all = [&ANN[..], &["bob-call", "bob-push"]].concat();
+    failing(1, &MANAGERS, &all).assert_sent(HOUR, "961 boss");
+}
