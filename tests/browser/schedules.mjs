@@ -1,6 +1,6 @@
 // The On-call page, with and without JavaScript.
 
-import { assert, inspect, open, screenshot, text } from "./lib.mjs";
+import { assert, inspect, open, screenshot, see, text } from "./lib.mjs";
 
 const GUEST = "<i>guest</i>";
 const AUTHOR = `"><img src=x onerror=window.owned=1>${"w".repeat(150)}`;
@@ -24,6 +24,23 @@ export const schedules = {
     await page.waitForSelector("main:has(.schedule):not(:has(#overrides))");
     assert.equal(await text(page, "#outcome"), "You ended an override.");
     assert.equal(await text(page, ".sums dd"), before[0]);
+    await close();
+  },
+
+  "the form names the holders of all shifts within the entered times": async (world) => {
+    const { page, close } = await open(world.browser);
+    const holders = () => page.locator("#holders b").allInnerTexts();
+    await page.goto(`${world.url}/on-call`);
+    await page.click("text=Take this shift");
+    assert.deepEqual(await holders(), ["ann"]);
+    const end = `${new Date(Date.now() + 8 * 86400e3).toISOString().slice(0, 10)}T12:00`;
+    await page.fill("#end", end);
+    if (world.browser.look.javaScriptEnabled === false) await page.click("text=Show whose shifts these are");
+    await see(page, "This shift belongs to bob");
+    assert.deepEqual(await holders(), ["ann", "bob"]);
+    await page.reload();
+    assert.deepEqual([await holders(), await page.inputValue("#end")], [["ann", "bob"], end]);
+    await inspect(page);
     await close();
   },
 

@@ -32,6 +32,7 @@ pub(crate) mod lint;
 mod load;
 mod location;
 pub mod outline;
+mod own_receivers;
 pub mod raw;
 mod reader_view;
 pub mod recipients;

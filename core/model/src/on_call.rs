@@ -31,6 +31,7 @@ pub mod submission;
 mod tests;
 pub mod timeline;
 pub mod typed_time;
+pub mod warnings;
 
 pub use self::{
     acknowledgement::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},

@@ -70,6 +70,15 @@ struct Override {
     covers: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     covered_by: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    away: Option<Absence>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Absence {
+    starts_at: ApiTime,
+    ends_at: ApiTime,
 }
 
 #[derive(Deserialize)]
@@ -136,16 +145,25 @@ pub(crate) fn add_override(session: &Session) -> Result<(), Failure> {
     print(&format!("{}\n", posted.id))?;
     // The override exists, so a failure from here on must not make a script create it again.
     match client.get("/overrides").and_then(|list| list.json::<Vec<Override>>("GET /overrides")) {
-        Ok(all) => warn_of_covered(session, &all, &posted.id, &schedule.location),
-        Err(error) => session.warn(format_args!("it may cover other overrides: {error}")),
+        Ok(all) => warn_of_conflicts(session, &all, &posted.id, &schedule.location),
+        Err(error) => {
+            session.warn(format_args!("it may overlap other overrides or an absence: {error}"))
+        }
     }
     Ok(())
 }
 
-/// Warns of each override that the one with this ID covers.
-fn warn_of_covered(session: &Session, all: &[Override], id: &str, zone: &str) {
-    let covers = all.iter().find(|own| own.id == id).map_or(&[][..], |own| &own.covers);
-    for other in all.iter().filter(|other| covers.contains(&other.id)) {
+/// Warns if the person of the override with this ID is away, and of each override that it covers.
+fn warn_of_conflicts(session: &Session, all: &[Override], id: &str, zone: &str) {
+    let Some(own) = all.iter().find(|own| own.id == id) else { return };
+    if let Some(away) = &own.away {
+        let [start, end] = [away.starts_at, away.ends_at].map(|at| local(at, zone));
+        let person = &own.person;
+        session.warn(format_args!(
+            "{person} is away from {start} until {end}, and is paged all the same"
+        ));
+    }
+    for other in all.iter().filter(|other| own.covers.contains(&other.id)) {
         let extent = if other.state == "covered" { "covers" } else { "partly covers" };
         let [start, end] = [other.starts_at, other.ends_at].map(|at| local(at, zone));
         session.warn(format_args!(
@@ -200,8 +218,11 @@ pub(crate) fn end(session: &Session) -> Result<(), Failure> {
 /// Returns the receivers that the `on_call` key of a receiver selects on a server now.
 pub(crate) fn selected(client: &Client, receiver: &str) -> Result<Vec<String>, Failure> {
     let response = client.get("/schedules")?;
-    let schedules: Vec<Schedule> =
-        if response.status == 404 { Vec::new() } else { response.json("GET /schedules")? };
+    // A user can have the permission to test their own receiver without that to read.
+    let schedules: Vec<Schedule> = match response.status {
+        403 | 404 => Vec::new(),
+        _ => response.json("GET /schedules")?,
+    };
     let all = Vec::from_iter(schedules.iter().flat_map(|it| &it.receivers));
     let select = |name: &str| Some(all.iter().find(|it| it.name == name)?.selects.clone());
     Ok(std::iter::successors(select(receiver), |it| select(it)).take(all.len()).collect())

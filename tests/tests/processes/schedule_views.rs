@@ -18,6 +18,7 @@ campana_tests::on_both! {
     what_if_a_dry_run_and_a_reload_list_the_shifts_that_change_hands,
     the_report_counts_the_pages_of_each_person,
     a_receiver_test_pages_the_person_on_call,
+    an_override_of_an_absent_person_causes_warnings,
     bundles_and_generated_tests_have_schedules_and_overrides,
     an_independent_parser_reads_the_calendar: "needs the Python module icalendar",
 }
@@ -215,6 +216,36 @@ fn a_receiver_test_pages_the_person_on_call(executable: &Path) {
         assert_eq!(results.as_object().map(|it| it.len()), Some(1), "{results}");
         assert_eq!(results[channel][0]["firing"]["delivered"], true, "{results}");
     }
+}
+
+fn an_override_of_an_absent_person_causes_warnings(executable: &Path) {
+    let team = Team::start(executable);
+    let [start, from, until, end] = [3, 4, 6, 8].map(|days| team.date_in(days));
+    let take =
+        |start, end| team.ctl(&format!("schedule override db bob --start={start} --end={end}"));
+    let taken = take(&start, &until);
+    assert_eq!((taken.code, &*taken.err), (0, ""));
+
+    // Bob is in no rotation.
+    let file = team.directory.path().join("extensions.yml");
+    let away = format!("{{name: bob, away: [{{from: {from}T09:00, until: {until}T09:00}}],");
+    let text = fs::read_to_string(&file).expect("it exists").replace("{name: bob,", &away);
+    fs::write(&file, text).expect("it is writable");
+    let warning = format!("pages bob, who is away from {from}T00:00:00Z until {until}T00:00:00Z");
+    let reloaded = team.call("POST", "/-/reload", "", 200);
+    assert!(
+        reloaded.contains(&format!("{} of schedule \"db\" {warning}", taken.out.trim())),
+        "{reloaded}"
+    );
+    assert_eq!(team.json("schedule overrides")[0]["warning"], warning);
+    assert!(team.call("GET", "/on-call", "", 200).contains("pages bob, who is away from "));
+
+    let warned = take(&until, &end).err;
+    assert!(
+        warned.contains("bob is away from ") && warned.contains(&format!("{until} 09:00")),
+        "{warned}"
+    );
+    assert_eq!(take(&end, &team.date_in(9)).err, "", "he is back by then");
 }
 
 fn bundles_and_generated_tests_have_schedules_and_overrides(executable: &Path) {

@@ -9,7 +9,7 @@ use core::ops::Range;
 
 use campana_base::time::Timestamp;
 
-use super::{OnCallSchedule, Schedules, rotation::first_instant};
+use super::{OnCallSchedule, Person, Schedules, rotation::first_instant};
 
 /// The absences of the members of one schedule.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,19 +23,24 @@ pub struct Absences {
     former: BTreeSet<Arc<str>>,
 }
 
+impl OnCallSchedule {
+    /// Returns when a person is away, on the schedule's clock. They need not be in a rotation.
+    pub fn absences_of(&self, person: &Person) -> impl Iterator<Item = Range<Timestamp>> {
+        let instant = |local| first_instant(&self.location, local);
+        person.away.iter().map(move |local| instant(local.start)..instant(local.end))
+    }
+}
+
 impl Absences {
     /// Collects the absences of a schedule, once its channels are known.
     pub fn of(schedule: &OnCallSchedule, all: &Schedules) -> Self {
         let mut absences = Self::default();
-        let instant = |local| first_instant(&schedule.location, local);
         for name in schedule.members() {
             match all.person(name).filter(|_| all.check_person(schedule, name).is_ok()) {
                 None => _ = absences.former.insert(name.clone()),
                 Some(person) if person.away.is_empty() => {}
                 Some(person) => {
-                    let periods = person.away.iter();
-                    let periods = periods.map(|local| instant(local.start)..instant(local.end));
-                    absences.away.insert(name.clone(), periods.collect());
+                    absences.away.insert(name.clone(), schedule.absences_of(person).collect());
                 }
             }
         }

@@ -1,16 +1,18 @@
-//! Overrides that cover each other. The newer one wins, which can undo an agreed swap.
+//! Overrides that overlap each other, or an absence of their person. The newer override wins, which
+//! can undo an agreed swap, or page somebody on leave.
 
 use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
+use core::ops::Range;
 
 use campana_base::time::Timestamp;
 
-use super::{Override, Roster};
+use super::{Override, Roster, warnings::FormatTime};
 
 /// Maximum overrides in each list of an [`Overlap`], whose total would otherwise grow with the
 /// square of their number. Those that start first are listed.
 const LISTED_MAX: usize = 10;
 
-/// How an override overlaps with the others of its schedule, from now on.
+/// How an override overlaps with the others of its schedule and with absences, from now on.
 #[derive(Debug, Default)]
 pub struct Overlap<'a> {
     /// The older overrides that it takes time from.
@@ -19,11 +21,20 @@ pub struct Overlap<'a> {
     pub covered_by: Vec<&'a Override>,
     /// Whether those leave none of its time.
     pub is_covered: bool,
+    /// Its person, with their first absence in its time, unless it is covered.
+    pub away: Option<(&'a str, Range<Timestamp>)>,
 }
 
 impl Overlap<'_> {
-    /// Describes the overlap, if there is one: `covers the override of bob`.
-    pub fn describe(&self) -> Option<String> {
+    /// Describes the absence, if there is one: `pages cem, who is away from ... until ...`.
+    pub fn describe_absence(&self, time: FormatTime<'_>) -> Option<String> {
+        let (person, period) = self.away.as_ref()?;
+        let [from, until] = [period.start, period.end].map(time);
+        Some(format!("pages {person}, who is away from {from} until {until}"))
+    }
+
+    /// Describes the overlap with other overrides, if there is one: `covers the override of bob`.
+    pub fn describe_overrides(&self) -> Option<String> {
         let extent = if self.is_covered { "covered by" } else { "partly covered by" };
         let sides = [(extent, &self.covered_by), ("covers", &self.covers)];
         let parts = sides.into_iter().filter(|(_, others)| !others.is_empty());
@@ -33,6 +44,12 @@ impl Overlap<'_> {
             format!("{relation} the {noun} of {}", people.join(", "))
         }));
         (!parts.is_empty()).then(|| parts.join("; "))
+    }
+
+    /// Describes both kinds of overlap, if there is any.
+    pub fn describe(&self, time: FormatTime<'_>) -> Option<String> {
+        let parts = [self.describe_overrides(), self.describe_absence(time)].into_iter().flatten();
+        parts.reduce(|first, second| format!("{first}; {second}"))
     }
 }
 
@@ -44,7 +61,15 @@ impl<'a> Roster<'a> {
             let mut all = Vec::from_iter(self.overrides.of(&schedule.name).map(|own| &**own));
             all.retain(|own| now < own.ends_at && self.defect(own).is_none());
             all.sort_by_key(|own| own.starts_at);
-            found.extend(all.iter().map(|own| (&*own.id, overlap(own, &all, now))));
+            for &own in &all {
+                let mut overlap = overlap(own, &all, now);
+                let person = self.schedules.person(&own.person).filter(|_| !overlap.is_covered);
+                let absences = person.into_iter().flat_map(|person| schedule.absences_of(person));
+                let within = absences.filter(|away| own.overlaps(&(away.start.max(now)..away.end)));
+                overlap.away =
+                    within.min_by_key(|away| away.start).map(|away| (&*own.person, away));
+                found.insert(&*own.id, overlap);
+            }
         }
         found
     }

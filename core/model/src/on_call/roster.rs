@@ -1,15 +1,12 @@
 //! Who is on call: a pure function of the configuration, the overrides and the time.
 
-use alloc::{format, string::String, sync::Arc, vec::Vec};
+use alloc::{sync::Arc, vec::Vec};
 use core::{iter::successors, ops::Range, time::Duration};
 
-use campana_base::time::{Stamp, Timestamp, rfc3339::write_seconds};
+use campana_base::time::Timestamp;
 
 use super::{OnCallSchedule, Override, OverrideError, Overrides, Schedules};
 use crate::interval::Intervals;
-
-/// How far ahead a gap causes a warning.
-const GAP_HORIZON: Duration = Duration::from_secs(30 * 86_400);
 
 /// How far back the start of a duty is searched. An earlier one causes no further notification.
 const DUTY_LOOKBACK: Duration = Duration::from_secs(7 * 86_400);
@@ -140,54 +137,6 @@ impl<'a> Roster<'a> {
         }
     }
 
-    /// Returns the errors about people who cannot take their turns in a rotation that has not ended
-    /// yet. Loading has no clock, and so accepts them in every rotation that ends.
-    pub fn unfilled_turns(&self, now: Timestamp) -> Vec<String> {
-        let mut errors = Vec::new();
-        for schedule in self.schedules.iter() {
-            for (index, rotation) in schedule.rotations.iter().enumerate() {
-                for name in &rotation.people {
-                    if let Err(error) = self.schedules.check_person(schedule, name)
-                        && let Some(end) = schedule.end_of_rotation(index).filter(|end| now < *end)
-                    {
-                        let (name, end) = (&schedule.name, seconds(end));
-                        errors.push(format!(
-                            "schedule {name:?} skips a person in rotations[{index}], which applies \
-                             until {end}: {error}"
-                        ));
-                    }
-                }
-            }
-        }
-        errors
-    }
-
-    /// Returns the [unfilled turns](Self::unfilled_turns), and warnings about ignored overrides and
-    /// each schedule's first gap in 30 days.
-    pub fn warnings(&self, now: Timestamp) -> Vec<String> {
-        let ignored =
-            self.overrides.iter().filter(|replacement| now < replacement.ends_at).filter_map(
-                |replacement| {
-                    let (id, schedule, defect) =
-                        (&replacement.id, &replacement.schedule, self.defect(replacement)?);
-                    Some(format!("override {id} of schedule {schedule:?} is ignored: {defect}"))
-                },
-            );
-        let gaps = self.schedules.iter().filter_map(|schedule| {
-            let start = successors(Some(now), |at| self.next_boundary(schedule, *at))
-                .take_while(|at| *at < now + GAP_HORIZON)
-                .find(|at| self.on_call(schedule, *at).is_none())?;
-            let (time, is_vacant) = (seconds(start), self.turn(schedule, start).is_some());
-            let cause = if is_vacant { " because everybody in its rotation is away" } else { "" };
-            Some(format!(
-                "schedule {:?} has a gap from {time}, in which its fallback {:?} is \
-                 notified{cause}; add a rotation or an override",
-                schedule.name, schedule.fallback
-            ))
-        });
-        self.unfilled_turns(now).into_iter().chain(ignored).chain(gaps).collect()
-    }
-
     /// Returns the first time after `at` at which the person on call or the next one may change.
     pub fn next_boundary(&self, schedule: &OnCallSchedule, at: Timestamp) -> Option<Timestamp> {
         let edges = self
@@ -250,6 +199,11 @@ impl<'a> Roster<'a> {
         }
     }
 
+    /// Returns whether a rotation is active whose people are all away.
+    pub(super) fn is_vacant(&self, schedule: &OnCallSchedule, at: Timestamp) -> bool {
+        matches!(self.source(schedule, at), Source::Vacant(_))
+    }
+
     fn source(&self, schedule: &OnCallSchedule, at: Timestamp) -> Source<'a> {
         let active = self.overrides.of(&schedule.name).filter(|candidate| candidate.is_active(at));
         let valid = active.filter(|candidate| self.defect(candidate).is_none());
@@ -294,10 +248,4 @@ impl<'a> Source<'a> {
             Self::Turn(_, 0) | Self::Override(_) | Self::Gap => None,
         }
     }
-}
-
-fn seconds(at: Timestamp) -> String {
-    let mut text = String::new();
-    write_seconds(&mut text, Stamp::utc(at));
-    text
 }

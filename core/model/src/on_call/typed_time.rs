@@ -27,6 +27,18 @@ pub fn parse_shift_time(text: &str, zone: &str) -> Result<Timestamp, String> {
     Ok(super::rotation::first_instant(&location, local))
 }
 
+/// As [`parse_shift_time`], for a form's field that has `shown` a time. A field has no seconds and
+/// no offset, so an unchanged one stands for the exact time.
+///
+/// # Errors
+/// The text or the zone is invalid.
+pub fn parse_field(text: &str, zone: &str, shown: Option<Timestamp>) -> Result<Timestamp, String> {
+    match (shown, crate::interval::parse_location(zone)) {
+        (Some(at), Ok(location)) if format_local(at, &location) == text => Ok(at),
+        _ => parse_shift_time(text, zone),
+    }
+}
+
 /// Parses a timestamp with an offset. It may have the form of a schedule's listing,
 /// `Mon 2027-01-04 09:00 +01:00`, with the right weekday.
 pub fn parse_printed_time(text: &str) -> Option<Stamp> {

@@ -6,12 +6,7 @@ use campana_base::{
     hash::Fingerprint,
     time::{Timestamp, rfc3339::parse_rfc3339},
 };
-use campana_model::{
-    interval::parse_location,
-    on_call::{
-        OverrideDraft, parse_shift_time, submission::ShiftSubmission, typed_time::format_local,
-    },
-};
+use campana_model::on_call::{OverrideDraft, submission::ShiftSubmission, typed_time::parse_field};
 use campana_snapshot::request::{self, Request, RequestError, RequestResult};
 
 use super::{
@@ -33,14 +28,9 @@ pub(super) fn read(fields: &Fields) -> Result<Request, String> {
     }
     let exact = |name| Some(parse_rfc3339(last(name)?).ok()?.at);
     let zone = last("zone").unwrap_or("UTC");
-    let location = parse_location(zone).ok();
     let time = |name, shown: Option<Timestamp>| {
         let Some(text) = last(name) else { return Ok(shown) };
-        // A field has no seconds and no offset, so an unchanged one stands for the exact time.
-        if shown.zip(location.as_ref()).is_some_and(|(at, zone)| format_local(at, zone) == text) {
-            return Ok(shown);
-        }
-        parse_shift_time(text, zone).map(Some).map_err(|why| unchanged(&why))
+        parse_field(text, zone, shown).map(Some).map_err(|why| unchanged(&why))
     };
     let [schedule, person, author] =
         [last("schedule"), last("person"), last("author").or(last("person"))]
@@ -63,7 +53,7 @@ pub(super) fn read(fields: &Fields) -> Result<Request, String> {
 pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> Option<Response> {
     let refuse = |why| Some(site.refuse_form(head, Endpoint::OverrideForm, &unchanged(why)));
     let outcome = match result {
-        Ok(request::Response::OverrideCreated(_)) => OverrideOutcome::Created,
+        Ok(request::Response::OverrideCreated(id)) => OverrideOutcome::Created((**id).into()),
         Ok(request::Response::AlreadyEnded) => OverrideOutcome::AlreadyEnded,
         Ok(_) => OverrideOutcome::Ended,
         Err(RequestError::NotFound) => return refuse("this server has no such override"),

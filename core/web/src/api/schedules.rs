@@ -13,6 +13,7 @@ use campana_base::{
 use campana_model::on_call::{
     OverrideError, parse_shift_time,
     timeline::{Listing, TIMELINE},
+    warnings::utc_seconds,
 };
 use campana_snapshot::View;
 use campana_storage::history::{HISTORY_WAIT, HistoryFilter, StoredHistory};
@@ -117,11 +118,18 @@ fn overrides(view: &View, now: Timestamp, with_expired: bool) -> Response {
             json.text("state", state);
             defect.inspect(|it| json.text("warning", &it.to_string()));
             if let Some(overlap) = overlap
-                && let Some(warning) = overlap.describe()
+                && let Some(warning) = overlap.describe(&utc_seconds)
             {
                 json.text("warning", &warning);
                 json.texts("covers", overlap.covers.iter().map(|other| &*other.id));
                 json.texts("coveredBy", overlap.covered_by.iter().map(|other| &*other.id));
+                if let Some((_, period)) = &overlap.away {
+                    json.key("away");
+                    json.object(|json| {
+                        json.text("startsAt", &utc_millis(period.start));
+                        json.text("endsAt", &utc_millis(period.end));
+                    });
+                }
             }
         });
     });

@@ -2,6 +2,7 @@
 
 mod form;
 mod outcome;
+mod own_receivers;
 mod remarks;
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
@@ -35,6 +36,8 @@ pub struct Choice {
     schedule: Option<String>,
     /// The start and the end of the shift to take.
     shift: Option<(Timestamp, Timestamp)>,
+    /// The fields of the form that takes it, if the user has had their times checked.
+    typed: Vec<(&'static str, String)>,
     /// What the last form did to an override.
     outcome: Option<OverrideOutcome>,
     /// The filters of other pages that the query has, each with its error.
@@ -49,8 +52,12 @@ impl Choice {
         };
         let refused =
             ["q", "filter", "person", "receiver", "state"].into_iter().filter_map(refuse).collect();
-        let outcome = last("done").as_deref().and_then(OverrideOutcome::read);
-        Self { schedule: last("schedule"), shift: time("start").zip(time("end")), outcome, refused }
+        let outcome = last("done").and_then(|done| OverrideOutcome::read(&done, last("id")));
+        let of_form = time("shiftStart").zip(time("shiftEnd"));
+        let fields = ["zone", "start", "end", "author"].into_iter().filter(|_| of_form.is_some());
+        let typed = fields.filter_map(|name| Some((name, last(name)?))).collect();
+        let shift = of_form.or_else(|| time("start").zip(time("end")));
+        Self { schedule: last("schedule"), shift, typed, outcome, refused }
     }
 }
 
@@ -65,15 +72,15 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
     let shown: Vec<_> = all.filter(|it| name.is_none_or(|name| *it.name == *name)).collect();
     let is_unknown = shown.is_empty() && name.is_some();
     let main = match (&*shown, choice.shift) {
-        ([schedule], Some(shift)) => form::form(cx, schedule, shift),
+        ([schedule], Some(shift)) => form::form(cx, schedule, shift, &choice.typed),
         _ => html! {
             div.line { h1 { "On-call" } (hand_pages::create_link(cx)) }
             (layout::errors(&choice.refused))
-            @if let Some(outcome) = choice.outcome { (outcome.show()) }
-            @if choice.outcome == Some(OverrideOutcome::Created) {
-                (remarks::newly_covered(cx, name))
+            @if let Some(outcome) = &choice.outcome { (outcome.show()) }
+            @if let Some(OverrideOutcome::Created(id)) = &choice.outcome {
+                (remarks::newly_covered(cx, id))
             }
-            @for warning in cx.view.roster().warnings(cx.now) {
+            @for warning in cx.view.roster().warnings_about(name, cx.now, &|at| cx.clock(at)) {
                 p.warning { "Warning: " (warning) "." }
             }
             @if shown.is_empty() {
@@ -83,6 +90,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
                 }
             }
             @if shown.len() > 1 { (overview(cx, &shown)) }
+            (own_receivers::section(cx))
             @let limit = if shown.len() == 1 { usize::MAX } else { OVERVIEW_SHIFTS_MAX };
             @for schedule in &shown { (section(cx, schedule, limit)) }
             (overrides(cx, name))
@@ -225,7 +233,7 @@ fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
                     small {
                         (period(cx, it.starts_at, it.ends_at)) ", by " bdi { (it.created_by) }
                     }
-                    (remarks::overlap(overlaps.get(&*it.id)))
+                    (remarks::overlap(cx, overlaps.get(&*it.id)))
                 }
                 @if cx.may_override(&it.schedule) {
                     button type="submit" name="expire" value=(it.id) { "End override" }

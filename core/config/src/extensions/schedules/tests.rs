@@ -173,7 +173,7 @@ fn overrides_know_which_others_cover_them() {
         let new = draft.accept(now, &config.extensions.schedules, &all, person.into());
         all.insert(new.unwrap().into());
         let overlaps = config.roster(&all).overlaps(now);
-        [person, "ann"].map(|id| overlaps[id].describe().unwrap_or_default())
+        [person, "ann"].map(|id| overlaps[id].describe_overrides().unwrap_or_default())
     };
     assert_eq!(add("ann", "01-10T00:00", "01-12T00:00"), ["", ""]);
     assert_eq!(add("bob", "01-12T00:00", "01-13T00:00"), ["", ""]);

@@ -8,37 +8,40 @@ use super::PATH;
 use crate::ui::context::{About, link};
 
 /// What a form has done to an override.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum OverrideOutcome {
-    Created,
+    /// Holds the ID of the new override.
+    Created(String),
     Ended,
     /// The override had ended before the form arrived.
     AlreadyEnded,
 }
 
 impl OverrideOutcome {
-    /// Parses the query parameter `done`.
-    pub(super) fn read(done: &str) -> Option<Self> {
-        let all = [Self::Created, Self::Ended, Self::AlreadyEnded];
+    /// Parses the query parameters `done` and `id`.
+    pub(super) fn read(done: &str, id: Option<String>) -> Option<Self> {
+        let all = [Self::Created(id.unwrap_or_default()), Self::Ended, Self::AlreadyEnded];
         all.into_iter().find(|outcome| outcome.as_str() == done)
     }
 
     /// Returns the link to the page that reports this for one schedule, or for all.
-    pub(crate) fn link(self, about: About<'_>, schedule: Option<&str>) -> String {
+    pub(crate) fn link(&self, about: About<'_>, schedule: Option<&str>) -> String {
         let schedule = schedule.map(|name| ("schedule", name));
-        link(about, PATH, &[schedule.as_slice(), &[("done", self.as_str())]].concat())
+        let id = if let Self::Created(id) = self { Some(("id", &**id)) } else { None };
+        let query = [schedule.as_slice(), &[("done", self.as_str())], id.as_slice()];
+        link(about, PATH, &query.concat())
     }
 
-    pub(super) fn show(self) -> Markup {
+    pub(super) fn show(&self) -> Markup {
         html! { p.card #outcome role="status" { b { @match self {
-            Self::Created | Self::Ended => { "You " (self.as_str()) " an override." },
+            Self::Created(_) | Self::Ended => { "You " (self.as_str()) " an override." },
             Self::AlreadyEnded => "The override had already ended, so nothing was changed.",
         } } } }
     }
 
-    const fn as_str(self) -> &'static str {
+    const fn as_str(&self) -> &'static str {
         match self {
-            Self::Created => "created",
+            Self::Created(_) => "created",
             Self::Ended => "ended",
             Self::AlreadyEnded => "already-ended",
         }

@@ -23,20 +23,20 @@ pub(super) fn absences(cx: Context<'_>, schedule: &OnCallSchedule) -> Markup {
     } }
 }
 
-/// Says how an override overlaps with others.
-pub(super) fn overlap(overlap: Option<&Overlap<'_>>) -> Markup {
-    html! { @if let Some(text) = overlap.and_then(Overlap::describe) {
+/// Says how an override overlaps with others, or with an absence.
+pub(super) fn overlap(cx: Context<'_>, overlap: Option<&Overlap<'_>>) -> Markup {
+    html! { @if let Some(text) = overlap.and_then(|own| own.describe(&|at| cx.clock(at))) {
         small.warning { bdi { (text) } }
     } }
 }
 
-/// Warns if the newest override, which a form has just created, covers others.
-pub(super) fn newly_covered(cx: Context<'_>, schedule: Option<&str>) -> Markup {
-    let all = cx.view.overrides().iter();
-    let shown = all.filter(|own| schedule.is_none_or(|name| *own.schedule == *name));
-    let Some(newest) = shown.max_by_key(|own| own.precedence()) else { return html! {} };
-    let overlaps = cx.view.roster().overlaps(cx.now);
-    html! { @if let Some(text) = overlaps.get(&*newest.id).and_then(Overlap::describe) {
-        p.warning { "Warning: the override of " bdi { (newest.person) } " " bdi { (text) } "." }
+/// Warns if the override that a form has just created covers others. Those that cover it are later
+/// than the form, and the page warns of every absence.
+pub(super) fn newly_covered(cx: Context<'_>, id: &str) -> Markup {
+    let covers = cx.view.roster().overlaps(cx.now).remove(id).map(|overlap| overlap.covers);
+    let covering = Overlap { covers: covers.unwrap_or_default(), ..Overlap::default() };
+    let own = cx.view.overrides().get(id);
+    html! { @if let Some((own, text)) = own.zip(covering.describe_overrides()) {
+        p.warning { "Warning: the override of " bdi { (own.person) } " " bdi { (text) } "." }
     } }
 }

@@ -73,17 +73,23 @@ function dressReceiverChoice(select) {
   });
 }
 
-// Makes the time fields of the form that takes a shift use the user's time zone.
+// Makes the time fields of the form that takes a shift use the user's time zone, and the list of holders follow them.
 function dressTake(form) {
   const zone = isLocal() ? Intl.DateTimeFormat().resolvedOptions().timeZone : "UTC";
   const { start, end, shiftStart, shiftEnd } = form.elements;
-  // A refused form comes back in the zone in which it was filled in.
-  if (!one("#refused")) {
+  // A refused or reloaded form comes back in the zone in which it was filled in.
+  if (!one("#refused") && !new URL(location.href).searchParams.has("zone")) {
     start.value = toField(new Date(shiftStart.value));
     end.value = toField(new Date(shiftEnd.value));
     form.elements.zone.value = zone;
     for (const label of every("[data-zone]", form)) label.textContent = zone;
   }
+  const showHolders = () => {
+    const names = ["schedule", "shiftStart", "shiftEnd", "zone", "start", "end"];
+    history.replaceState(null, "", `?${new URLSearchParams(names.map((name) => [name, form.elements[name].value]))}`);
+    refresh(true);
+  };
+  for (const field of [start, end]) field.addEventListener("change", showHolders);
   dressAuthor(form);
 }
 
