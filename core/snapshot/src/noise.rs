@@ -7,6 +7,7 @@ mod members;
 mod owners;
 pub mod people;
 mod print;
+mod shifts;
 #[cfg(test)]
 mod tests;
 
@@ -18,7 +19,10 @@ use alloc::{
 };
 use core::time::Duration;
 
-pub use self::clock::{Clock, NIGHT};
+pub use self::{
+    clock::{Clock, NIGHT},
+    shifts::ShiftReport,
+};
 
 use campana_base::time::Timestamp;
 use campana_config::Config;

@@ -17,10 +17,11 @@ use campana_core::{
         excerpt::excerpt,
         past::repeat,
     },
-    time::{Stamp, Timestamp, duration},
+    time::{Stamp, Timestamp, duration, zone::LocalZone},
 };
-use campana_host::history;
-use campana_model::on_call::parse_printed_time;
+use campana_host::{history, zone};
+use campana_model::on_call::{parse_printed_time, typed_time::parse_local};
+use campana_snapshot::noise::Clock;
 use campana_storage::{
     history::{
         Gap, HEADER, HistoryFilter, Mute, MuteSource, RecordedHistory, audit::AuditRecord, bundle,
@@ -42,16 +43,29 @@ use crate::{
 /// The maximum number of entries that a comparison or report lists.
 pub(crate) const SHOWN_MAX: usize = 50;
 
-/// Parses a time flag: a timestamp, or a duration before now.
+/// Parses a time flag: a timestamp, a duration before now, or a date on this host's clock.
 pub(crate) fn time_flag(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
+    time_flag_in(session, flag, &zone::local)
+}
+
+/// As [`time_flag`], with the time zone of a date.
+pub(crate) fn time_flag_in(
+    session: &Session,
+    flag: &str,
+    zone: &dyn Fn() -> Result<LocalZone, Failure>,
+) -> Result<Option<Timestamp>, Failure> {
     let Some(text) = session.optional(flag) else { return Ok(None) };
+    if let Some(local) = parse_local(text).filter(|_| text.len() == "2026-01-31".len()) {
+        let (midnight, _) = Clock::Zone(zone()?).times_of(local);
+        return Ok(Some(midnight));
+    }
     if let Some(at) = parse_printed_time(text) {
         return Ok(Some(at.at));
     }
-    let span = duration::parse_prometheus(text);
-    let span = span.map_err(|_| {
+    let span = duration::parse_prometheus(text).map_err(|_| {
         format!(
-            "--{flag}: {text:?} is not a duration such as 24h or a timestamp such as 2026-01-31T18:00:00Z"
+            "--{flag}: {text:?} is not a duration such as 24h, a date such as 2026-01-31, or a \
+             timestamp such as 2026-01-31T18:00:00Z"
         )
     })?;
     Ok(Some(now() - span))

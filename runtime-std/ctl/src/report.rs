@@ -1,4 +1,4 @@
-//! The command `report`: the noise report of a period.
+//! The command `report`: the noise or the shifts of a period.
 
 use std::path::Path;
 
@@ -8,29 +8,37 @@ use campana_core::{
     time::{Timestamp, rfc3339::utc_millis, zone::LocalZone},
 };
 use campana_host::zone;
-use campana_snapshot::noise::{Clock, Report, needed_since};
+use campana_snapshot::noise::{Clock, Report, ShiftReport, needed_since};
 use campana_storage::history::{EventKind, GapCause, RecordedHistory, Text};
+use serde::Deserialize;
 
 use crate::{
     client::{Client, Query},
-    history::{SHOWN_MAX, read_period, time_flag},
+    history::{SHOWN_MAX, read_period, time_flag_in},
     session::{Failure, OutputFormat, Session, now, print},
     tabs::align,
     whoami::is_restricted,
 };
 
+/// The caveats of a report in JSON.
+#[derive(Deserialize)]
+struct Notes {
+    notes: Vec<String>,
+}
+
 /// Prints the report.
 pub(crate) fn report(session: &Session) -> Result<(), Failure> {
-    let (start, since) = (now(), time_flag(session, "since")?.unwrap_or_default());
-    let until = time_flag(session, "until")?.map_or(start, |until| until.min(start));
-    if since >= until {
-        return Err("--since must be before --until and in the past".to_owned());
-    }
     let zone = match session.optional("timezone") {
         Some(name) => LocalZone::parse(name)
             .ok_or_else(|| format!("--timezone: {name:?} is not a time zone such as Asia/Tokyo"))?,
         None => zone::local()?,
     };
+    let time = |flag| time_flag_in(session, flag, &|| Ok(zone.clone()));
+    let (start, since) = (now(), time("since")?.unwrap_or_default());
+    let until = time("until")?.map_or(start, |until| until.min(start));
+    if since >= until {
+        return Err("--since must be before --until and in the past".to_owned());
+    }
     let members = members(session)?;
     if let [session] = &members[..]
         && session.optional("history").is_none()
@@ -40,7 +48,9 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
             return print(&from_server(session, &client, (since, until), &zone)?);
         }
     }
-    let read = |member| read_period(member, needed_since(since, until), Some(until));
+    let lists_shifts = session.switch("shifts");
+    let earliest = if lists_shifts { since } else { needed_since(since, until) };
+    let read = |member| read_period(member, earliest, Some(until));
     let histories = members.iter().map(read).collect::<Result<Vec<_>, _>>()?;
     // The routes are those of the first member whose records reach furthest.
     let last_gap = |history: &&RecordedHistory| {
@@ -48,19 +58,30 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
         gap.map(|gap| gap.until.since(gap.from))
     };
     let latest = histories.iter().min_by_key(last_gap).expect("there is at least one member");
-    let config = config_at(latest, until)?;
-    let report =
-        Report::of_members(&histories, (since, until), &Clock::Zone(zone), config.as_ref());
-    if !report.is_covered() {
-        let cause = latest.gaps(since, until).last().map(|gap| gap.cause);
-        let fix = match cause {
+    let (config, clock) = (config_at(latest, until)?, Clock::Zone(zone));
+    let no_record = || {
+        let fix = match latest.gaps(since, until).last().map(|gap| gap.cause) {
             Some(GapCause::BeforeFirst | GapCause::Deleted) => {
                 "it begins later, so use a later --until"
             }
             _ => "use an earlier --since",
         };
-        return Err(format!("history has no record of this period; {fix}"));
+        format!("history has no record of this period; {fix}")
+    };
+    if lists_shifts {
+        let report = ShiftReport::new(&histories, since..until, &clock, config.as_ref());
+        report.is_covered().ok_or_else(no_record)?;
+        return print(&match session.output_format() {
+            _ if session.switch("csv") => {
+                report.notes().iter().for_each(|note| session.warn(note));
+                report.csv()
+            }
+            OutputFormat::Json => report.json() + "\n",
+            OutputFormat::Simple | OutputFormat::Extended => align(&report.text()),
+        });
     }
+    let report = Report::of_members(&histories, (since, until), &clock, config.as_ref());
+    report.is_covered().ok_or_else(no_record)?;
     print(&match session.output_format() {
         _ if session.switch("csv") => report.csv(),
         OutputFormat::Json => report.json() + "\n",
@@ -101,9 +122,18 @@ fn from_server(
         query.push("timezone", zone.text().unwrap_or("UTC"));
         query.push("format", format);
         query.push("limit", &limit.to_string());
+        if session.switch("shifts") {
+            query.push("shifts", "true");
+        }
         let body = client.download(&format!("/history/report{query}"));
         body.map(String::from_utf8_lossy_owned)
     };
+    // A table of shifts has no place for the notes.
+    if session.switch("shifts") && session.switch("csv") {
+        let Notes { notes } = serde_json::from_str(&fetch("json", usize::MAX)?)
+            .map_err(|error| format!("cannot read the server's report: {error}"))?;
+        notes.iter().for_each(|note| session.warn(note));
+    }
     Ok(match session.output_format() {
         _ if session.switch("csv") => fetch("csv", usize::MAX)?,
         OutputFormat::Json => fetch("json", usize::MAX)?.trim_end().to_owned() + "\n",

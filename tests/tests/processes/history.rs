@@ -9,6 +9,7 @@ mod recording;
 mod report;
 mod settings;
 mod sharing;
+mod shifts;
 mod timeline;
 mod what_if;
 

@@ -31,15 +31,14 @@ impl Hours {
     pub(super) fn rows(&self) -> impl Iterator<Item = (&str, &str, Duration)> {
         self.totals.iter().map(|((schedule, person), total)| (&**schedule, &**person, *total))
     }
+}
 
-    /// Returns the caveat about the time that the totals leave out.
-    pub(super) fn note(&self) -> Option<String> {
-        let seconds = self.unknown.as_nanos().div_ceil(1_000_000_000) as u64;
-        let unknown = format_prometheus(Duration::from_secs(seconds));
-        (seconds > 0).then(|| {
-            format!("the hours on call leave out {unknown}, for which history names nobody")
-        })
-    }
+/// Returns the caveat about the time for which history does not say who was on call, if any.
+pub(super) fn unknown_note(unknown: Duration) -> Option<String> {
+    let seconds = unknown.as_nanos().div_ceil(1_000_000_000) as u64;
+    let unknown = format_prometheus(Duration::from_secs(seconds));
+    (seconds > 0)
+        .then(|| format!("the hours on call leave out {unknown}, for which history names nobody"))
 }
 
 /// Formats a duration as a number of hours.

@@ -37,6 +37,11 @@ pub struct PersonRow {
 /// For each alert, when each person was first paged since it began or was last acknowledged.
 type Unanswered<'a> = BTreeMap<u32, BTreeMap<&'a Arc<str>, Timestamp>>;
 
+/// Returns whether a notification was delivered, and for more than a partial recovery.
+pub(super) fn is_page(history: &RecordedHistory, sent: &NotificationRecord) -> bool {
+    sent.error.is_empty() && history.text(sent.reason) != Reason::SomeAlertsResolved.as_str()
+}
+
 impl PersonRow {
     /// The headings of [`cells`](Self::cells).
     pub const HEADINGS: [&str; 4] = ["Pages", "At night", "Acknowledged", "Time to acknowledge"];
@@ -125,10 +130,7 @@ impl Report {
             let EventKind::Told(index) = event.what else { continue };
             let sent = &history.told[index as usize];
             let owner = owners.get(&history.text(sent.receiver), at);
-            let is_page = sent.error.is_empty()
-                && is_counted(sent)
-                && !lost.contains(&index)
-                && history.text(sent.reason) != Reason::SomeAlertsResolved.as_str();
+            let is_page = is_page(history, sent) && is_counted(sent) && !lost.contains(&index);
             let Some(Owner { name: person, location }) = owner.filter(|_| is_page) else {
                 continue;
             };

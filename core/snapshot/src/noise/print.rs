@@ -15,7 +15,11 @@ use campana_base::{
 use campana_model::silence::Silence;
 use campana_storage::history::{gaps_json, time_json};
 
-use super::{Clock, NIGHT, Report, Row, hours::decimal, people::PersonRow};
+use super::{
+    Clock, NIGHT, Report, Row,
+    hours::{decimal, unknown_note},
+    people::PersonRow,
+};
 
 impl Row {
     /// The JSON fields of [`counts`](Self::counts), which are also the CSV columns.
@@ -81,7 +85,7 @@ impl Report {
                  the notification log records them"
             ));
         }
-        notes.extend(self.hours.note());
+        notes.extend(unknown_note(self.hours.unknown));
         if self.unused_routes.is_none() {
             notes.push("unused routes are listed only without filters".into());
         }

@@ -114,6 +114,9 @@ fn write(writer: &mut Writer, at: Timestamp, record: &Merged<'_>) {
                 attempts: sent.attempts,
                 took_us: sent.took_us,
             };
+            if let Some(duty) = history.duty(sent) {
+                writer.detail(at, &Detail::Duty(duty.clone()));
+            }
             writer.notified(at, &fields, alerts.into_iter());
         }
         Merged::Acknowledgement(detail) => writer.detail(at, detail),

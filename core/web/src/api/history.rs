@@ -13,7 +13,7 @@ use campana_base::{
 use campana_labels::{Regex, quote::quote};
 use campana_snapshot::{
     View,
-    noise::{self, Clock, Report},
+    noise::{self, Clock, Report, ShiftReport},
 };
 use campana_storage::{
     history::{
@@ -63,6 +63,8 @@ pub(super) struct HistoryQuery {
     /// The time zone that defines night hours in a report, unless it is the server's.
     zone: Option<LocalZone>,
     format: ReportFormat,
+    /// Whether a report lists the shifts instead of the noise.
+    lists_shifts: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -309,6 +311,7 @@ impl HistoryQuery {
             resource,
             zone: (!name.is_empty()).then_some(zone),
             format,
+            lists_shifts: resource == Resource::Report && params.strict_flag("shifts", false)?,
             since: TimeSpec::read("since", &since)?,
             until: until.map(|text| TimeSpec::read("until", &text)).transpose()?,
             history_filter: HistoryFilter {
@@ -327,7 +330,8 @@ impl HistoryQuery {
     /// Returns the earliest time for which history files are needed.
     pub(super) fn since(&self, now: Timestamp) -> Timestamp {
         let (since, until) = (self.since.resolve(now), self.end(now));
-        if self.resource == Resource::Report { noise::needed_since(since, until) } else { since }
+        let compares = self.resource == Resource::Report && !self.lists_shifts;
+        if compares { noise::needed_since(since, until) } else { since }
     }
 
     /// Returns the end of the period, which is never in the future.
@@ -347,13 +351,28 @@ impl HistoryQuery {
         let history =
             stored.read(&HistoryFilter { until: Some(period.1), ..HistoryFilter::default() });
         let zone = self.zone.as_ref().unwrap_or(&view.config.local);
-        let report = Report::new(&history, period, &Clock::Zone(zone.clone()), Some(&view.config));
+        let (clock, config) = (Clock::Zone(zone.clone()), Some(&*view.config));
+        let body = if self.lists_shifts {
+            let report = ShiftReport::new(&[history], period.0..period.1, &clock, config);
+            match self.format {
+                ReportFormat::Json => report.json(),
+                ReportFormat::Csv => report.csv(),
+                ReportFormat::Text => report.text(),
+            }
+        } else {
+            let report = Report::new(&history, period, &clock, config);
+            match self.format {
+                ReportFormat::Json => report.json(),
+                ReportFormat::Csv => report.csv(),
+                ReportFormat::Text => report.text(self.history_filter.limit),
+            }
+        };
         let response = match self.format {
-            ReportFormat::Json => Response::json(200, report.json()),
-            ReportFormat::Csv => Response::empty(200)
-                .header("Content-Type", "text/csv; charset=utf-8")
-                .body(report.csv()),
-            ReportFormat::Text => Response::text(200, report.text(self.history_filter.limit)),
+            ReportFormat::Json => Response::json(200, body),
+            ReportFormat::Csv => {
+                Response::empty(200).header("Content-Type", "text/csv; charset=utf-8").body(body)
+            }
+            ReportFormat::Text => Response::text(200, body),
         };
         Response { compressible: true, ..response }
     }
