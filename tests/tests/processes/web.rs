@@ -11,6 +11,7 @@ mod identities;
 mod limits;
 mod long;
 mod origins;
+mod own_receivers;
 mod peers;
 mod targets;
 mod users;
@@ -47,6 +48,7 @@ macro_rules! on_both {
 
 on_both! {
     access::every_route_needs_its_permission,
+    own_receivers::a_person_tests_only_their_own_receivers,
     access::overrides_are_audited_under_the_name_of_the_user,
     access::only_the_proxy_names_users,
     error_pages::a_browser_gets_errors_as_pages,

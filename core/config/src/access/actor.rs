@@ -58,6 +58,15 @@ pub enum ScopeError {
         /// The quoted names of the allowed schedules, separated by commas.
         allowed: String,
     },
+    /// The actor may only test their own receivers. Holds the quoted names of those.
+    #[error(
+        "without the permission admin, you may test only the receivers that are yours alone: {}",
+        if .0.is_empty() { "you have none".into() } else { .0.join(", ") }
+    )]
+    OthersReceiver(Vec<String>),
+    /// The actor may only send the standard test alert.
+    #[error("only an admin may add labels to a test alert; remove them")]
+    TestLabels,
     /// The request sets this annotation, which is reserved for admins.
     #[error("only an admin may set the annotation {0}; remove it")]
     ReservedAnnotation(&'static str),

@@ -91,9 +91,9 @@ impl Engine {
             Report::ReplyIgnored(reply) => self.report(now, &Observation::ReplyIgnored(&reply)),
             Report::GossipLease(lease) => self.replication.broadcast_lease(now.instant, &lease),
             Report::Reconnect => self.with_cluster(now, Cluster::reconnect),
-            Report::Tested(id, receiver, results) => {
+            Report::Tested(id, receiver, mut results) => {
                 self.observers.on_tested(now, &receiver, &results);
-                self.auditor.on_tested(id, &results);
+                self.auditor.on_tested(id, &mut results, self.state.config());
                 self.report_audit(now);
                 self.effects.push(Output::Response(id, Ok(Response::ReceiverTested(results))))
             }

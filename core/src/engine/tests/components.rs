@@ -288,7 +288,11 @@ fn receiver_tests_are_limited_and_need_a_known_receiver() {
     let mut notifier = Notifier::new(at(0), &Settings::default(), deliveries, Arc::default());
     let config = config(CONFIG);
     let mut begin = |call: usize, receiver: &str| {
-        let request = ReceiverTest { receiver: receiver.into(), labels: Labels::empty() };
+        let request = ReceiverTest {
+            receiver: receiver.into(),
+            labels: Labels::empty(),
+            is_rate_limited: false,
+        };
         notifier.begin_test(at(0), CallId(call as u64), &request, &config)
     };
     assert!(matches!(begin(0, "other"), Err(ReceiverTestError::Unknown(_))));

@@ -6,7 +6,7 @@ use super::*;
 
 fn test(rig: &mut Rig, receiver: &str) -> Result<Vec<IntegrationTestResult>, ReceiverTestError> {
     let labels = Labels::from_pairs([("severity", "page")]);
-    let request = ReceiverTest { receiver: receiver.into(), labels };
+    let request = ReceiverTest { receiver: receiver.into(), labels, is_rate_limited: false };
     let before = rig.world.replies.len();
     rig.input(Input::request(CallId(7), Request::TestReceiver(Box::new(request))));
     if rig.world.replies.len() == before {

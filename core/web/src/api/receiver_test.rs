@@ -30,7 +30,8 @@ pub(super) fn read(params: &Params) -> Result<ReceiverTest, Response> {
             }
         })
         .collect();
-    Ok(ReceiverTest { receiver: receiver.to_string(), labels: Labels::from_pairs(labels?) })
+    let labels = Labels::from_pairs(labels?);
+    Ok(ReceiverTest { receiver: receiver.to_string(), labels, is_rate_limited: false })
 }
 
 /// Builds the response to a receiver test.
@@ -65,6 +66,11 @@ pub(super) fn to_response(
             429,
             "too many receiver tests are in progress; try again in a few seconds",
         ),
+        Err(ReceiverTestError::TooSoon(wait)) => {
+            let seconds = wait.as_nanos().div_ceil(1_000_000_000);
+            let text = format!("you can test a receiver once a minute; try again in {seconds}s");
+            Response::message(429, &text).header("Retry-After", seconds.to_string())
+        }
     }
 }
 

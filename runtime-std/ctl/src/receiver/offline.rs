@@ -59,7 +59,7 @@ pub(super) fn test(
     let mut node = Engine::new(clock.now(), start);
 
     let (sender, inputs) = channel();
-    let request = ReceiverTest { receiver: receiver.to_owned(), labels };
+    let request = ReceiverTest { receiver: receiver.to_owned(), labels, is_rate_limited: false };
     push(&sender, Input::request(CallId(1), Request::TestReceiver(Box::new(request))));
     let log = Log { level: Level::Error, format: Format::Logfmt };
     let mut executor = Executor {

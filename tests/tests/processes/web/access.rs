@@ -93,7 +93,7 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("DELETE", "/api/v2/pages/{id}", "page acknowledge"),
     ("GET", "/api/v2/receivers", "read"),
     ("GET", "/api/v2/receivers/health", "read"),
-    ("POST", "/api/v2/receivers/test", "admin"),
+    ("POST", "/api/v2/receivers/test", "admin acknowledge"),
     ("GET", "/api/v2/schedules", "read"),
     ("GET", "/api/v2/schedules/{name}/calendar.ics", "read"),
     ("GET", "/api/v2/silence/{silenceID}", "read"),

@@ -36,6 +36,10 @@ use crate::{
 /// gets status 429.
 pub const RECEIVER_TESTS_MAX: usize = 16;
 
+/// The minimum time between two rate-limited tests of a receiver, each of which can cost an SMS or
+/// a call. An earlier one gets status 429.
+const LIMITED_TEST_INTERVAL: Duration = Duration::from_secs(60);
+
 /// How long each notification of a receiver test is retried before it fails. A user waits for the
 /// result.
 pub(crate) const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -52,6 +56,8 @@ pub(crate) struct ReceiverTests {
     running: BTreeMap<CallId, RunningTest>,
     deliveries: BTreeMap<DeliveryId, TestDelivery>,
     polls: Vec<AwaitedPoll>,
+    /// When each receiver can have its next rate-limited test. Any test removes the past times.
+    limited_until: BTreeMap<Arc<str>, Instant>,
 }
 
 /// The receipt of a test message, or the proof that replies to it can be read.
@@ -108,6 +114,7 @@ impl ReceiverTests {
             running: BTreeMap::new(),
             deliveries: BTreeMap::new(),
             polls: Vec::new(),
+            limited_until: BTreeMap::new(),
         }
     }
 
@@ -285,6 +292,13 @@ impl ReceiverTests {
         };
         if self.running.len() >= RECEIVER_TESTS_MAX {
             return Err(ReceiverTestError::Busy);
+        }
+        self.limited_until.retain(|_, until| now.instant < *until);
+        if request.is_rate_limited {
+            if let Some(until) = self.limited_until.get(&receiver.name) {
+                return Err(ReceiverTestError::TooSoon(until.since(now.instant)));
+            }
+            self.limited_until.insert(receiver.name.clone(), now.instant + LIMITED_TEST_INTERVAL);
         }
         let alert = alert(now, request);
         let group_labels =
