@@ -197,6 +197,9 @@ pub struct ReceiverTest {
     pub receiver: String,
     /// The alert's labels, in addition to those that mark it as a test.
     pub labels: Labels,
+    /// Whether the test is refused within a minute of the receiver's last such test. The engine
+    /// sets this for every actor who is not an admin.
+    pub is_rate_limited: bool,
 }
 
 /// The test result of one integration.
@@ -238,6 +241,8 @@ pub enum ReceiverTestError {
     Unknown(Vec<Arc<str>>),
     /// The maximum number of tests is already in progress.
     Busy,
+    /// A rate-limited test of this receiver has just begun. Holds the time until the next may.
+    TooSoon(Duration),
 }
 
 /// A request to the what-if API.

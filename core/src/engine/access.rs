@@ -1,5 +1,7 @@
 //! Scope checks and the audit trail for requests that have an actor.
 
+mod own_tests;
+
 use alloc::{
     collections::BTreeMap,
     format,
@@ -16,6 +18,7 @@ use campana_base::{
 use campana_config::{
     Config,
     access::{Actor, Permission, RefusalLimit, ScopeError},
+    is_reader,
 };
 use campana_dispatch::state::State;
 use campana_labels::{Matchers, quote::quote};
@@ -56,11 +59,19 @@ pub(super) struct Auditor {
     /// for a refused or undecodable one.
     attempts: Vec<Option<AuditRecord>>,
     /// The reloads and receiver tests in progress, which are recorded with their outcomes.
-    deferred: BTreeMap<CallId, AuditRecord>,
+    deferred: BTreeMap<CallId, DeferredAction>,
     /// The alerts for which the request may end an acknowledgement, if not for all.
     releasable: Option<Vec<u64>>,
     refusals: RefusalLimit,
     failures: RefusalLimit,
+}
+
+/// An action whose result comes later.
+#[derive(Debug)]
+struct DeferredAction {
+    record: AuditRecord,
+    /// Whether its actor may see only what readers do.
+    is_by_reader: bool,
 }
 
 /// The silence, acknowledgement, escalation or override that a request has changed.
@@ -175,7 +186,8 @@ impl Auditor {
                 self.attempt(now, actor.audit("silence.expire", &object), checked)?;
             }
             Request::TestReceiver(test) => {
-                self.attempts.push(Some(actor.audit("receiver.test", &test.receiver)))
+                let checked = own_tests::admit(actor, test, state.config());
+                self.attempt(now, actor.audit("receiver.test", &test.receiver), checked)?;
             }
             Request::Reload { dry_run } => {
                 if !*dry_run {
@@ -284,9 +296,9 @@ impl Auditor {
 
     /// Ends a request whose result comes later.
     pub(super) fn defer(&mut self, call: CallId) {
-        self.actor = None;
+        let is_by_reader = is_reader(self.actor.take().as_deref());
         if let Some(record) = self.attempts.pop().flatten() {
-            self.deferred.insert(call, record);
+            self.deferred.insert(call, DeferredAction { record, is_by_reader });
         }
     }
 
@@ -303,7 +315,7 @@ impl Auditor {
         result: &Result<(), String>,
     ) {
         for call in calls {
-            match (self.deferred.remove(call), result) {
+            match (self.deferred.remove(call).map(|action| action.record), result) {
                 (Some(record), Ok(())) => self.records.push(record),
                 // The error can quote the configuration, which history stores only in masked form.
                 (Some(record), Err(_)) => self.fail(now, record, "the configuration is invalid"),
@@ -314,7 +326,7 @@ impl Auditor {
 
     /// Records how a reload has changed the access rules, in the name of its first caller.
     pub(super) fn on_configured(&mut self, calls: &[CallId], old: &Config, new: &Config) {
-        let caller = calls.iter().find_map(|call| self.deferred.get(call));
+        let caller = calls.iter().find_map(|call| Some(&self.deferred.get(call)?.record));
         let mut record = |action, object: &str| {
             let address = caller.map(|caller| caller.address.clone()).unwrap_or_default();
             let user = caller.and_then(|caller| caller.user.as_deref());
@@ -342,10 +354,17 @@ impl Auditor {
         }
     }
 
-    /// Records the outcome of a receiver test. Even a failed one may have paged somebody, so no
-    /// rate limit applies.
-    pub(super) fn on_tested(&mut self, call: CallId, results: &[IntegrationTestResult]) {
-        let Some(record) = self.deferred.remove(&call) else { return };
+    /// Records the outcome of a receiver test, and masks its results if a reader has asked for it.
+    /// Even a failed one may have paged somebody, so no rate limit applies to the record.
+    pub(super) fn on_tested(
+        &mut self,
+        call: CallId,
+        results: &mut [IntegrationTestResult],
+        config: &Config,
+    ) {
+        let Some(DeferredAction { record, is_by_reader }) = self.deferred.remove(&call) else {
+            return;
+        };
         let error = results
             .iter()
             .find_map(|result| Some(format!("{}: {}", result.integration, result.error()?)));
@@ -354,11 +373,14 @@ impl Auditor {
             None if results.is_empty() => record.ended(Outcome::Failed, "it has no integrations"),
             None => record,
         });
+        if is_by_reader {
+            own_tests::mask(results, config);
+        }
     }
 
     /// Records the actions that are still in progress.
     pub(super) fn on_shutdown(&mut self) {
-        let open = core::mem::take(&mut self.deferred).into_values();
+        let open = core::mem::take(&mut self.deferred).into_values().map(|action| action.record);
         let interrupt =
             |record: AuditRecord| record.ended(Outcome::Failed, "interrupted by a shutdown");
         self.records.extend(open.map(interrupt));

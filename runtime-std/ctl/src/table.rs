@@ -629,12 +629,16 @@ const SINCE: Flag = Flag::new(
     "since",
     Text,
     "24h",
-    "Start of the period: a duration ago or an RFC 3339 timestamp.",
+    "Start of the period: a duration ago, a date or an RFC 3339 timestamp.",
 )
 .of("TIME");
-const UNTIL: Flag =
-    Flag::new("until", Text, "", "End of the period: a duration ago or an RFC 3339 timestamp.")
-        .of("TIME");
+const UNTIL: Flag = Flag::new(
+    "until",
+    Text,
+    "",
+    "End of the period: a duration ago, a date or an RFC 3339 timestamp.",
+)
+.of("TIME");
 const RECEIVER_FILTER: Flag =
     Flag::new("receiver", Text, "", "Show only notifications to these receivers.")
         .of("REGEX")
@@ -784,7 +788,7 @@ const WHAT_IF: Command = Command {
             "since",
             Text,
             "7d",
-            "Start of the period: a duration ago or an RFC 3339 timestamp.",
+            "Start of the period: a duration ago, a date or an RFC 3339 timestamp.",
         )
         .of("TIME"),
         HISTORY_FILE,
@@ -834,6 +838,7 @@ const REPORT: Command = Command {
     examples: &[
         ("report", "the last week"),
         ("report --since=7d --timezone=Asia/Tokyo --csv > noise.csv", "for a spreadsheet"),
+        ("report --shifts --since=2027-01-01 --until=2027-02-01 --csv", "January, for payroll"),
         ("report --since=30d http://campana-1:9093 http://campana-2:9093", "a whole cluster"),
     ],
     flags: &[
@@ -841,13 +846,24 @@ const REPORT: Command = Command {
             "since",
             Text,
             "7d",
-            "Start of the period: a duration ago or an RFC 3339 timestamp.",
+            "Start of the period: a duration ago, a date or an RFC 3339 timestamp.",
         )
         .of("TIME"),
         UNTIL,
         HISTORY_FILE,
-        Flag::new("timezone", Text, "", "Time zone that defines night; defaults to this host's.")
-            .of("NAME"),
+        Flag::new(
+            "timezone",
+            Text,
+            "",
+            "Time zone of nights, dates and shifts; defaults to this host's.",
+        )
+        .of("NAME"),
+        Flag::new(
+            "shifts",
+            Switch,
+            "false",
+            "List each shift, with its hours and firings, instead.",
+        ),
         Flag::new("csv", Switch, "false", "Print CSV instead of the format of --output."),
     ],
     values: values("members", "URLs, data directories or bundles of the members of a cluster."),
@@ -864,7 +880,7 @@ const BUNDLE: Command = Command {
             "since",
             Text,
             "1h",
-            "Start of the period: a duration ago or an RFC 3339 timestamp.",
+            "Start of the period: a duration ago, a date or an RFC 3339 timestamp.",
         )
         .of("TIME"),
         HISTORY_FILE,
