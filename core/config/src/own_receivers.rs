@@ -5,14 +5,14 @@ use alloc::sync::Arc;
 use crate::Config;
 
 impl Config {
-    /// Returns the names of the receivers that only the person with this name uses, sorted.
+    /// Returns the names of a person's addresses, and of the receivers that only they use, sorted.
     #[doc(hidden)]
     pub fn own_receivers<'a>(&'a self, person: &'a str) -> impl Iterator<Item = &'a Arc<str>> {
         let schedules = &self.extensions().schedules;
         let owned = schedules.owners.keys().filter(move |receiver| {
             schedules.owner(receiver).is_some_and(|owner| **owner == *person)
         });
-        owned.filter(|receiver| !self.is_named_directly(receiver))
+        owned.filter(|receiver| schedules.is_address(receiver) || !self.is_named_directly(receiver))
     }
 
     /// Returns whether a route, a step or a fallback names a receiver. Others may then depend on

@@ -2,6 +2,7 @@
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     vec::Vec,
 };
 use core::time::Duration;
@@ -288,14 +289,16 @@ fn count_unmuted_routes(config: &Config, entry: &Entry, at: Timestamp) -> usize 
 }
 
 /// The deliveries of one alert as firing.
-struct Delivered {
+struct Delivered<'a> {
     groups: usize,
     last_at: Timestamp,
+    /// The group key and the person that were counted last. Their channels count as one.
+    last_person: Option<(&'a str, &'a Arc<str>)>,
 }
 
 /// Returns in how many groups each alert was delivered as firing to the receiver of a route, and
 /// when last. The routes may have changed since, so their keys cannot be compared.
-fn deliveries(config: &Config, log: &Log) -> Map<u64, Delivered> {
+fn deliveries<'a>(config: &'a Config, log: &'a Log) -> Map<u64, Delivered<'a>> {
     let steps = config.extensions().escalations.iter().flat_map(|escalation| &escalation.steps);
     let mut step_only_receivers: BTreeSet<&str> = steps.map(|step| &*step.receiver).collect();
     for route in config.tree.iter() {
@@ -314,10 +317,13 @@ fn deliveries(config: &Config, log: &Log) -> Map<u64, Delivered> {
         {
             continue;
         }
+        let owner = config.extensions().schedules.owner(&key.receiver);
+        let person = owner.map(|owner| (&*key.group_key, owner));
         for &hash in &*entry.firing {
-            let first = || Delivered { groups: 0, last_at: entry.timestamp };
+            let first = || Delivered { groups: 0, last_at: entry.timestamp, last_person: None };
             let delivered = found.get_or_insert_with(hash, first);
-            delivered.groups += 1;
+            delivered.groups += usize::from(person.is_none() || person != delivered.last_person);
+            delivered.last_person = person;
             delivered.last_at = entry.timestamp.max(delivered.last_at);
         }
     }
