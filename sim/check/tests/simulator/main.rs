@@ -1,5 +1,6 @@
 //! Tests on virtual time. They share one binary, so that core is linked once.
 
+mod checked_lists;
 mod checked_pages;
 mod cluster;
 mod durability;
