@@ -14,7 +14,7 @@ use campana_base::{hash::xxh64_seeded, url::redact};
 use campana_client::{Environment, redactor::Redactor, url};
 use campana_yaml::{Form, Node, Out, Problem, ProblemKind, Scalar, Value};
 
-use crate::{connection::Syntax, walk::Place};
+use crate::{connection::Syntax, extensions::tag_as_extensions_file, walk::Place};
 
 /// The start of a reference.
 pub(super) const OPENING: &str = "${env:";
@@ -131,7 +131,16 @@ impl References {
         let below = |path: &str| -> Vec<&str> {
             self.advice.iter().filter(|it| it.path.starts_with(path)).map(|it| &*it.text).collect()
         };
-        let own = below(&problem.path);
+        let mut own = below(&problem.path);
+        // An address has another path than the key that it fills.
+        let is_here = |advice: &&Problem| {
+            let mut line = advice.line;
+            tag_as_extensions_file(&mut line);
+            (line, advice.column) == (problem.line, problem.column)
+        };
+        if own.is_empty() {
+            own.extend(self.advice.iter().filter(is_here).map(|advice| &*advice.text));
+        }
         let advice = if own.is_empty() { below("global") } else { own }.join("; ");
         problem.text = format!("invalid value from the environment; {advice}");
         problem.kind = ProblemKind::Other;

@@ -66,7 +66,7 @@ struct Rewrite {
 /// Turns the addresses of a document into receivers and entries of `via`.
 pub(crate) fn rewrite(root: &mut Node) -> Result<Origins, Vec<Problem>> {
     let has_addresses = root.items_of("people").iter().any(|own| own.get("addresses").is_some());
-    if !has_addresses && root.get("channels").is_none() {
+    if !has_addresses && root.get("channels").is_none_or(Node::is_null) {
         return Ok(Origins::default());
     }
     let log = Log::default();

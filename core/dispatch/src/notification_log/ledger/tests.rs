@@ -23,7 +23,7 @@ fn log() -> NotificationLog {
     log.put(at(5), &key(), entry, Change::Local);
     log.apply(at(5), &key(), Cause::Missed(&[1], "+2"));
     log.apply(at(10), &key(), Cause::Decided([2, 3].into()));
-    assert_eq!(log.pop_newly_due(), Some((key.clone(), at(10))));
+    assert_eq!(log.pop_newly_due(), Some((key(), at(10))));
     log
 }
 

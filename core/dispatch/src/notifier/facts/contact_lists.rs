@@ -58,7 +58,7 @@ pub(crate) fn has_reached_person(
     };
     // The log forgets an alert with its resolution, and the marks are kept from then on.
     keys.iter().any(|other| {
-        other.receiver != key.receiver
+        other != key
             && !firing.has_page(cx, other)
             && (is_logged(other) || firing.has_reached_group(cx, other))
     })

@@ -45,6 +45,7 @@ pub(super) const TWIN: Edit = (
     "group_interval: 60s, routes: [{continue: true}, {receiver: second, group_wait: 40s}]}",
 );
 
+const BOSS: &str = "- {name: boss, webhook_configs: [{url: 'http://boss/'}]}";
 const ANN: &str = "1 ann-push, 121 ann-sms, 301 ann-call";
 
 /// Starts members with the edited files.
@@ -170,6 +171,16 @@ fn an_alert_that_resolves_undelivered_goes_on_until_one_entry_has_it() {
         assert_eq!(test.delivered("ann-sms")[0], (121, "+A/a".to_owned()));
         assert_eq!([test.alerts("ann-call"), test.alerts("everyone")].concat(), [""; 0]);
     }
+}
+
+#[test]
+fn an_entry_has_delivered_a_resolved_alert_if_one_of_its_integrations_has() {
+    let both = "- {name: both, webhook_configs: [{url: 'http://boss/'}, {url: 'http://ann-push/'}]}";
+    let mut test = started(1, &[("[push, {after: 2m", "[both, {after: 2m"), (BOSS, both)]);
+    test.break_hosts(&["ann-push"]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.post_at(30.0, "A/a", 0.0, 30.0);
+    test.assert_sent(HOUR, "1 boss, 61 boss -A/a");
 }
 
 #[test]
