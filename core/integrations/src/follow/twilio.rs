@@ -86,6 +86,7 @@ impl Follow for TwilioConfig {
             read(context, response, "status").map_err(|it| name_right(context, it, &advice))?;
         let answered_by = body["answered_by"].as_str().unwrap_or_default();
         let is_machine = answered_by.starts_with("machine") || answered_by == "fax";
+        let lacks_verdict = body.get("answered_by").is_some_and(Json::is_null);
         found.status = match body["status"].as_str().unwrap_or_default() {
             "in-progress" | "completed" if self.detects_voicemail() && is_machine => {
                 Status::Failed(format!(
@@ -93,6 +94,9 @@ impl Follow for TwilioConfig {
                 ))
             }
             // The detection takes a few seconds, and nobody hears the text before its end.
+            "completed" if self.detects_voicemail() && lacks_verdict => {
+                Status::Failed(format!("{to}: the call ended before its speech began"))
+            }
             "in-progress" if self.detects_voicemail() && answered_by.is_empty() => Status::Ringing,
             "delivered" | "read" | "completed" => Status::Delivered,
             "in-progress" => Status::Answered,

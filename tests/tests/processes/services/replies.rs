@@ -181,14 +181,16 @@ fn an_unanswered_call_fails_and_is_repeated_until_it_is_acknowledged(executable:
 }
 
 fn a_machine_misses_a_call_unless_detect_voicemail_is_off(executable: &Path) {
-    // The last digit of a number selects its result. The first four are machines.
-    const RESULTS: [Option<&str>; 7] = [
+    // The last digit of a number selects its result. The first four are machines, the last has
+    // ended before the detection, and the response about the one before it lacks the field.
+    const RESULTS: [Option<&str>; 8] = [
         Some("machine"),
         Some("machine_start"),
         Some("machine_end_beep"),
         Some("fax"),
         Some("human"),
         Some("unknown"),
+        Some(""),
         None,
     ];
     let twilio = Service::start(Tls::None, |request, has_ended| {
@@ -198,6 +200,7 @@ fn a_machine_misses_a_call_unless_detect_voicemail_is_off(executable: &Path) {
         let result = RESULTS[id[..1].parse::<usize>().expect("a digit")];
         match has_ended {
             Value::Null => json!({"status": "in-progress", "answered_by": null}),
+            _ if result == Some("") => json!({"status": "completed"}),
             _ => json!({"status": "completed", "answered_by": result}),
         }
     });
@@ -221,11 +224,15 @@ fn a_machine_misses_a_call_unless_detect_voicemail_is_off(executable: &Path) {
         };
         let reported = Vec::from_iter(numbers.iter().filter(is_reported).cloned());
         assert_eq!(reported, numbers[..if detects { 4 } else { 0 }], "{output:?}");
+        let cut =
+            |to: &&String| output.out.contains(&format!("{to}: the call ended before its speech"));
+        let cut = Vec::from_iter(numbers.iter().filter(cut).cloned());
+        assert_eq!(cut, numbers[if detects { 7 } else { 8 }..], "{output:?}");
         assert_eq!(output.code, i32::from(detects));
         assert_eq!(
             twilio.requests("POST").last().expect("a call").body,
             format!(
-                "To=%2B15555550116&From=%2B15555550100&Twiml=%3CResponse%3E%3CSay+loop%3D%222%22\
+                "To=%2B15555550117&From=%2B15555550100&Twiml=%3CResponse%3E%3CSay+loop%3D%222%22\
                  %3EHi%3C%2FSay%3E%3C%2FResponse%3E{parameter}"
             )
         );
