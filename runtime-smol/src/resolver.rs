@@ -7,10 +7,9 @@ use std::{
 };
 
 use campana_host::{
-    names::{self, LOOKUP_STACK},
+    names::{LOOKUP_STACK, Lookup},
     pool::{Pool, SENDERS_MAX},
 };
-use smol::channel;
 
 /// A thread pool for DNS lookups.
 pub(crate) struct Resolver(Pool);
@@ -26,12 +25,10 @@ impl Resolver {
         if let Ok(ip) = host.parse::<IpAddr>() {
             return Ok(vec![SocketAddr::new(ip, port)]);
         }
-        let (sender, found) = channel::bounded(1);
-        let host = host.to_owned();
-        self.0.run(move || {
-            // The caller may have cancelled the lookup.
-            sender.try_send(names::look_up(&host, port)).ok();
-        });
-        found.recv().await.map_err(|_| io::Error::other("the DNS lookup was aborted"))?
+        let spawn = |job| {
+            self.0.run(job);
+            Ok(())
+        };
+        Lookup::begin(host, port, spawn)?.await
     }
 }

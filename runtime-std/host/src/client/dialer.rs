@@ -3,7 +3,6 @@
 use std::{
     io,
     net::{IpAddr, SocketAddr, TcpStream},
-    sync::mpsc,
     thread,
     time::Instant,
 };
@@ -16,7 +15,7 @@ use rustix::{
 
 use crate::{
     dial::{Race, Step},
-    names::{self, LOOKUP_STACK},
+    names::{LOOKUP_STACK, Lookup},
     send_error,
 };
 
@@ -58,16 +57,8 @@ fn look_up(host: &str, port: u16, deadline: Option<Instant>) -> Result<Vec<Socke
         return Ok(vec![SocketAddr::new(ip, port)]);
     }
     let failed = |e: io::Error| send_error::lookup(host, port, &e);
-    let (sender, receiver) = mpsc::sync_channel(1);
-    let name = host.to_owned();
-    let resolve = move || sender.send(names::look_up(&name, port)).ok();
     let builder = thread::Builder::new().name("names".into()).stack_size(LOOKUP_STACK);
-    builder.spawn(resolve).map_err(failed)?;
-    let found = match deadline {
-        Some(deadline) => {
-            receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok()
-        }
-        None => receiver.recv().ok(),
-    };
+    let lookup = Lookup::begin(host, port, |job| builder.spawn(job).map(drop));
+    let found = lookup.map_err(failed)?.wait(deadline);
     found.ok_or_else(send_error::deadline_exceeded)?.map_err(failed)
 }
