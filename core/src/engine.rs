@@ -24,6 +24,7 @@ mod regrouping;
 mod reloader;
 pub(crate) mod replication;
 pub(crate) mod scheduler;
+mod secrets;
 mod self_check;
 mod snapshot;
 pub(crate) mod storage;
@@ -80,6 +81,7 @@ use self::{
     reloader::{Reloader, Trigger},
     replication::{LEAVE_WAIT, Replication},
     scheduler::{Scheduler, ShutdownStep, Task, task::TASK_BATCH_SIZE},
+    secrets::SecretWatch,
     storage::{Ack, AppendOutcome, Storage},
     turn::{INPUTS_PER_TURN_MAX, LIGHT_WORK_PER_TURN_MAX},
 };
@@ -91,7 +93,9 @@ pub use self::{
     history::{Packed, Packing},
     io::{Garbage, Input, Output, Part, PartResult, ReloadDryRun, WhatIf, Work, WorkResult},
     reloader::{Regroup, Regrouped},
+    secrets::{SecretCheck, SecretErrors},
     snapshot::Snapshot,
+    storage::Export,
     turn::Execute,
 };
 #[doc(hidden)]
@@ -109,6 +113,8 @@ pub use campana_config::{
     load_config,
     settings::{Capability, Settings},
 };
+#[doc(hidden)]
+pub use campana_dispatch::notification_log::{Abandoned, forget_alerts};
 #[doc(inline)]
 pub use campana_dispatch::pipeline::{Decision, Stage};
 #[doc(inline)]
@@ -130,6 +136,7 @@ pub struct Engine {
     auditor: Auditor,
     reloader: Reloader,
     scheduler: Scheduler,
+    secrets: SecretWatch,
     effects: Effects,
     settings: Arc<Settings>,
     started_at: Timestamp,
@@ -293,6 +300,7 @@ impl Engine {
             self.state.downtime().deadline(self.now),
             self.state.post_deadline(self.now),
             self.storage.next_round(),
+            self.secrets.deadline(),
             even_when_stopping,
         ])
     }
@@ -388,6 +396,11 @@ impl Engine {
         match capability {
             Capability::AccessControl => self.auditor.trust_requests(),
             Capability::Credentials | Capability::FailureDetails => {}
+            Capability::HostFiles => {
+                self.storage.spares.enable(self.now.wall);
+                self.storage.exporter.enable();
+                self.secrets.enable(self.now.instant);
+            }
             Capability::OrderedWrites => self.storage.allow_overtaking(),
             _ => unreachable!("every capability has an arm, as the lint above checks"),
         }
@@ -407,8 +420,16 @@ impl Engine {
             space.reserve(alerts),
         );
         // A checkpoint in progress uses the reserve.
-        if !is_saving && let Some(history) = self.observers.history_mut() {
-            history.fit(self.now, volume, space.shortage(alerts), &mut self.effects);
+        if is_saving {
+            return;
+        }
+        let shortage = space.shortage(alerts);
+        if shortage > 0 {
+            self.storage.spares.remove(&mut self.effects);
+        }
+        // The measurement has the spare until its removal is complete.
+        if let Some(history) = self.observers.history_mut() {
+            history.fit(self.now, volume, shortage.saturating_sub(volume.spare), &mut self.effects);
         }
     }
 
@@ -511,6 +532,11 @@ impl Engine {
             Input::Datagram { from, bytes } => {
                 self.with_cluster(now, |cluster, at| cluster.on_datagram(at, from, &bytes));
             }
+            Input::Exported(news) => {
+                if !self.storage.exporter.on_exported(now.instant, *news) {
+                    self.ignore("export", 0);
+                }
+            }
             Input::FilesChanged => {
                 self.reloader.reload(Trigger::ChangedFiles, &self.settings, &mut self.effects);
             }
@@ -538,6 +564,7 @@ impl Engine {
                 self.with_cluster(now, |cluster, at| cluster.on_resolved(at, id, result));
             }
             Input::Saved(id, result) => self.on_saved(now, id, result),
+            Input::SecretsChecked(result) => self.on_secrets_checked(now, &result),
             Input::Sent(id, result) => {
                 let is_awaited = match id.requester() {
                     Requester::Tracer => {
@@ -712,6 +739,7 @@ impl Engine {
                     if self.storage.has_just_failed(now.instant) {
                         self.on_journal_failed(now);
                     }
+                    self.update_alertmanager_files(now);
                 }
                 TimerStage::Grace => self.on_grace(now),
                 TimerStage::Regrouping => {
@@ -725,6 +753,7 @@ impl Engine {
                 }
                 TimerStage::Rounds => {
                     self.maintain(now);
+                    self.check_secrets(now);
                     self.check_heartbeats(now);
                     self.check_pages(now);
                     self.follow_resolved(now);
@@ -986,11 +1015,15 @@ impl Engine {
         if self.observers.record_journal_failure() {
             self.report(now, &Observation::JournalFailed(&err));
         }
+        self.storage.spares.on_journal_bypassed(now.wall);
         self.storage.fail(now.instant, &err, &mut self.effects);
     }
 
+    /// Removes the spare or, if there is none, a part of history.
     fn free_disk_space(&mut self, now: Now) {
-        if let Some(history) = self.observers.history_mut() {
+        if !self.storage.spares.remove(&mut self.effects)
+            && let Some(history) = self.observers.history_mut()
+        {
             history.free_disk_space(now, &mut self.effects);
         }
     }
@@ -1000,7 +1033,9 @@ impl Engine {
         self.mark_refired(self.now);
         let alerts = self.state.alerts();
         let is_last = self.scheduler.is_shutting_down();
-        let Some(journal) = self.storage.begin_checkpoint(alerts, is_last) else { return false };
+        let Some(journal) = self.storage.begin_checkpoint(self.now.wall, alerts, is_last) else {
+            return false;
+        };
         self.storage.retry_tokens(self.notifier.deliveries_mut(), &mut self.effects);
 
         let state = self.state_to_save(self.now, journal);
@@ -1038,8 +1073,9 @@ impl Engine {
             return self.ignore("checkpoint", work.number());
         }
         self.report(self.now, &Observation::CheckpointEncoded(bytes.len()));
-        self.storage.space_mut().on_encoded(bytes.len(), self.state.alerts().len());
-        self.storage.write_checkpoint(bytes, &mut self.effects);
+        let alerts = self.state.alerts().len();
+        self.storage.space_mut().on_encoded(bytes.len(), alerts);
+        self.storage.write_checkpoint(bytes, alerts, &mut self.effects);
     }
 
     fn on_saved(&mut self, now: Now, id: SaveId, result: Result<(), String>) {
@@ -1070,10 +1106,10 @@ impl Engine {
         self.scheduler.on_saved();
     }
 
-    /// Removes the journal files that a checkpoint covers, and reports a recovery of the journal.
+    /// Removes the files that a checkpoint makes obsolete, and reports a recovery of the journal.
     fn on_checkpoint_ended(&mut self, now: Now, ok: bool) {
-        let (covered_files, has_recovered) = self.storage.end_checkpoint(now, ok);
-        self.effects.extend(covered_files.into_iter().map(Output::Remove));
+        let (obsolete_files, has_recovered) = self.storage.end_checkpoint(now, ok);
+        self.effects.extend(obsolete_files.into_iter().map(Output::Remove));
         if has_recovered {
             self.report(now, &Observation::JournalRecovered);
         }
@@ -1288,6 +1324,7 @@ impl Engine {
         }
         let is_quiet = self.notifier.deliveries().is_empty() && !self.storage.has_pending_acks();
         match self.scheduler.next_shutdown_step(is_quiet) {
+            Some(ShutdownStep::Save) if !self.storage.exporter.finish(self.now.instant) => {}
             // A checkpoint that is already in progress must finish first.
             Some(ShutdownStep::Save) if self.checkpoint() => self.scheduler.on_saving(),
             Some(ShutdownStep::Drain) => self.finish_exports(),

@@ -58,7 +58,10 @@ use campana_base::{
     event::{Event, Level},
     time::Now,
 };
-use campana_config::{Config, settings::Settings};
+use campana_config::{
+    Config,
+    settings::{Capability, Settings},
+};
 use campana_integrations::{Integration, Kind, log::LogConfig};
 
 pub use self::error::ReplayError;
@@ -152,6 +155,7 @@ pub fn simulation_settings(settings: &Settings) -> Settings {
     let mut settings = settings.clone();
     settings.log_level = Level::Debug;
     settings.storage_journal = false;
+    settings.capabilities.retain(|capability| *capability != Capability::HostFiles);
     settings.maintenance_interval = Duration::from_secs(365 * 86_400);
     settings.dispatch_start_delay = Duration::ZERO;
     settings.dispatch_warm_up = Duration::ZERO;

@@ -5,6 +5,7 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 use crate::{
     Config, Origin, Warning, Web,
     access::{Permission, TokenError},
+    settings::Settings,
     source::other_file_problem,
     web,
 };
@@ -61,6 +62,24 @@ impl Config {
         result
     }
 
+    /// Returns why a server with these settings must not run with this configuration, if gossip
+    /// would bypass its access rules.
+    #[doc(hidden)]
+    pub fn gossip_bypass(&self, settings: &Settings) -> Option<String> {
+        let rules = self.access_rules().filter(|_| settings.is_gossip_unprotected())?;
+        let remedy = if settings.is_clustered_by_default() {
+            "restart the server, which closes that port. A member of a cluster needs"
+        } else {
+            "the server needs"
+        };
+        Some(format!(
+            "{}: any host that reaches the gossip port could read and create silences despite the \
+             access rules; {remedy} a --cluster.tls-config with client_auth_type: \
+             RequireAndVerifyClientCert, or --cluster.trusted-network if the network is protected",
+            rules.file
+        ))
+    }
+
     /// Adds a warning if replacing `active` with this configuration turns access control off.
     #[doc(hidden)]
     pub fn check_rules_remain(&mut self, active: &Self) {
@@ -83,6 +102,16 @@ impl Config {
 #[cfg(test)]
 mod tests {
     use crate::{join_extensions, load_config, settings::Settings};
+
+    #[test]
+    fn a_server_without_cluster_flags_is_told_to_restart() {
+        let main = b"route: {receiver: a}\nreceivers: [{name: a}]";
+        let text = join_extensions(main, "x.yml", b"access: {anonymous: [admin]}");
+        let config = load_config(&text, &Settings::default()).expect("valid");
+        let error = config.gossip_bypass(&Settings::default()).expect("the port is open");
+        assert!(error.contains("restart the server, which closes that port"), "{error}");
+        assert_eq!(config.gossip_bypass(&Settings::default().without_cluster()), None);
+    }
 
     #[test]
     fn warnings_about_access_rules_name_only_the_extensions_file() {

@@ -66,6 +66,13 @@ pub enum ClientAuth {
     Require,
 }
 
+impl GossipTls {
+    /// Returns whether only a peer with a verified certificate can connect.
+    pub fn verifies_clients(&self) -> bool {
+        self.server.client_auth == ClientAuth::Require
+    }
+}
+
 impl ClientAuth {
     /// Returns whether a client without a certificate is refused.
     pub fn is_mandatory(self) -> bool {

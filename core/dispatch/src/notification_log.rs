@@ -8,6 +8,7 @@
 
 mod backlog;
 mod destinations;
+mod forgotten;
 mod inherit;
 mod known_config;
 mod ledger;
@@ -33,6 +34,7 @@ use core::{cell::Cell, cmp::Reverse, ops::Range, time::Duration};
 
 pub use self::{
     backlog::Backlog,
+    forgotten::forget_alerts,
     inherit::{EntryGroups, OldRoutes, group_key, is_outside},
     known_config::KnownConfig,
     ledger::Cause,

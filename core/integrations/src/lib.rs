@@ -34,6 +34,7 @@ mod rejection;
 pub mod render;
 pub mod route_labels;
 pub mod sample_render;
+pub mod secret_check;
 pub mod service;
 mod signature;
 

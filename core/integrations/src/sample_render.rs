@@ -256,7 +256,7 @@ fn separate_groups(notification: &mut Notification) {
     (notification.alerts, notification.group_labels) = (alerts.into(), Labels::empty());
 }
 
-fn job(
+pub(crate) fn job(
     receiver: &Arc<str>,
     integration: &Arc<Integration>,
     templates: &Set,

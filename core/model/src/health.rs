@@ -129,6 +129,8 @@ pub struct Health {
     /// The last time that the service accepted a notification.
     accepted_at: Option<Timestamp>,
     failed_test: Option<Arc<FailedTest>>,
+    /// While `state` reports an unusable secret file, the state that attempts and checks give.
+    overridden: Option<State>,
 }
 
 impl Default for Health {
@@ -149,6 +151,7 @@ impl Default for Health {
             confirmed_at: None,
             accepted_at: None,
             failed_test: None,
+            overridden: None,
         }
     }
 }
@@ -177,9 +180,45 @@ impl Health {
         if self.failed_checks != [false; 2] {
             return None;
         }
-        match core::mem::replace(&mut self.state, State::Works) {
-            State::Fails { since, .. } => Some(Change::Works(now.since(since))),
+        match core::mem::replace(self.own_state_mut(), State::Works) {
+            State::Fails { since, .. } => self.shown(Change::Works(now.since(since))),
             State::Untried | State::Works => None,
+        }
+    }
+
+    /// Returns the state apart from secret files.
+    fn own_state(&self) -> &State {
+        self.overridden.as_ref().unwrap_or(&self.state)
+    }
+
+    fn own_state_mut(&mut self) -> &mut State {
+        self.overridden.as_mut().unwrap_or(&mut self.state)
+    }
+
+    /// Returns a change of the own state, unless a secret file hides it.
+    fn shown(&self, change: Change) -> Option<Change> {
+        self.overridden.is_none().then_some(change)
+    }
+
+    fn on_secret_unusable(&mut self, now: Timestamp, error: &Arc<str>) -> Option<Change> {
+        let (since, change) = match self.state {
+            State::Fails { since, .. } => (since, None),
+            State::Untried | State::Works => (now, Some(Change::Fails(error.clone()))),
+        };
+        let state = State::Fails { since, error: String::from(&**error) };
+        let before = core::mem::replace(&mut self.state, state);
+        self.overridden.get_or_insert(before);
+        change
+    }
+
+    #[inline]
+    fn on_secrets_usable(&mut self, now: Timestamp) -> Option<Change> {
+        let own = self.overridden.take()?;
+        match (core::mem::replace(&mut self.state, own), &self.state) {
+            (State::Fails { since, .. }, State::Untried | State::Works) => {
+                Some(Change::Works(now.since(since)))
+            }
+            _ => None,
         }
     }
 
@@ -366,7 +405,8 @@ impl HealthTracker {
         (health.failures, health.failed_at) = (0, None);
         health.delays.observe(delay.as_secs_f64());
         health.count(now);
-        health.recover(now)
+        let has_read_secrets = health.on_secrets_usable(now);
+        health.recover(now).or(has_read_secrets)
     }
 
     /// Takes back the delivery of a message that was accepted at `sent_at` and has reached nobody.
@@ -402,8 +442,9 @@ impl HealthTracker {
             health.delivered_at = health.delivered_at.max(health.accepted_at);
             health.confirmed_at = health.delivered_at;
         }
-        match (error, &mut health.state) {
-            (None, _) if had_failed && health.failures == 0 => health.recover(now),
+        let has_failures = health.failures > 0;
+        match (error, health.own_state_mut()) {
+            (None, _) if had_failed && !has_failures => health.recover(now),
             (None, _) => None,
             (Some(error), State::Fails { error: last, .. }) => {
                 *last = String::from(&**error);
@@ -411,9 +452,29 @@ impl HealthTracker {
             }
             (Some(error), state) => {
                 *state = State::Fails { since: now, error: String::from(&**error) };
-                Some(Change::Fails(error.clone()))
+                health.shown(Change::Fails(error.clone()))
             }
         }
+    }
+
+    /// Records the integrations whose attempts would fail for lack of a secret file, each with the
+    /// error. The others have their own state again. This is not stored: a start checks again.
+    pub fn set_secret_errors(
+        &mut self,
+        errors: &BTreeMap<IntegrationKey, Arc<str>>,
+        now: Timestamp,
+    ) -> Vec<(IntegrationKey, Change)> {
+        if errors.is_empty() && self.table.values().all(|health| health.overridden.is_none()) {
+            return Vec::new();
+        }
+        let changes = Arc::make_mut(&mut self.table).iter_mut().filter_map(|(slot, health)| {
+            let change = match errors.get(slot) {
+                Some(error) => health.on_secret_unusable(now, error),
+                None => health.on_secrets_usable(now),
+            };
+            change.map(|change| (slot.clone(), change))
+        });
+        changes.collect()
     }
 
     /// Records that an attempt has failed or, with `is_given_up`, a whole delivery.
@@ -431,7 +492,7 @@ impl HealthTracker {
         }
         let since = *health.failed_at.get_or_insert(now);
         health.failures = health.failures.saturating_add(1);
-        if let State::Fails { error: last, .. } = &mut health.state {
+        if let State::Fails { error: last, .. } = health.own_state_mut() {
             if **last != **error {
                 *last = String::from(&**error);
             }
@@ -440,8 +501,8 @@ impl HealthTracker {
         if !is_given_up && health.failures < FAILING_ATTEMPTS {
             return None;
         }
-        health.state = State::Fails { since, error: String::from(&**error) };
-        Some(Change::Fails(error.clone()))
+        *health.own_state_mut() = State::Fails { since, error: String::from(&**error) };
+        health.shown(Change::Fails(error.clone()))
     }
 
     /// Returns whether all of a receiver's integrations are failing.
@@ -482,12 +543,12 @@ fn settle(
 
 /// Returns the health records to store across a restart.
 pub fn kept(table: &Table) -> Vec<StoredHealth> {
-    let attempted = table.iter().filter(|(_, health)| health.state != State::Untried);
+    let attempted = table.iter().filter(|(_, health)| *health.own_state() != State::Untried);
     attempted
         .map(|(slot, health)| StoredHealth {
             receiver: slot.receiver.to_string(),
             integration: slot.integration.to_string(),
-            state: health.state.clone(),
+            state: health.own_state().clone(),
             delivered_at: health.delivered_at,
             hour: health.hour,
             hours: health.hours.to_vec(),
@@ -544,6 +605,30 @@ mod tests {
         assert_eq!(next.table()[&slot(0)].delivered_of_late(at(70)), 2);
         assert_eq!(next.table()[&slot(0)].delivered_of_late(at(86_000)), 2);
         assert_eq!(next.table()[&slot(0)].delivered_of_late(at(100_000)), 0);
+    }
+
+    #[test]
+    fn a_secret_file_hides_the_own_state_and_does_not_change_it() {
+        let mut all = tracker(2);
+        let [missing, refused]: [Arc<str>; 2] = ["missing".into(), "refused".into()];
+        let errors = BTreeMap::from([0, 1].map(|index| (slot(index), missing.clone())));
+        let states =
+            |all: &HealthTracker| [0, 1].map(|index| all.table()[&slot(index)].state.clone());
+        let fails = |since, error: &str| State::Fails { since: at(since), error: error.into() };
+        assert_eq!(all.set_secret_errors(&errors, at(0)).len(), 2);
+        assert_eq!(all.set_secret_errors(&errors, at(60)), [], "it is reported once");
+        assert_eq!(kept(&all.table()), [], "a restart does not inherit it");
+        assert_eq!(all.failed(&slot(1), at(70), &refused, None, true), None);
+        assert_eq!(states(&all), [fails(0, "missing"), fails(0, "missing")]);
+
+        let changes = all.set_secret_errors(&BTreeMap::new(), at(120));
+        assert_eq!(changes, [(slot(0), Change::Works(Duration::from_secs(120)))]);
+        assert_eq!(states(&all), [State::Untried, fails(70, "refused")]);
+
+        all.set_secret_errors(&errors, at(180));
+        let change = all.delivered(&slot(0), "g", at(190), Duration::ZERO);
+        assert_eq!(change, Some(Change::Works(Duration::from_secs(10))));
+        assert_eq!(states(&all), [State::Works, fails(70, "missing")]);
     }
 
     #[test]

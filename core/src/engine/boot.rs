@@ -3,6 +3,7 @@
 use alloc::{
     string::{String, ToString as _},
     sync::Arc,
+    vec::Vec,
 };
 use core::net::{IpAddr, SocketAddr};
 
@@ -11,6 +12,7 @@ use campana_config::{
     Config,
     settings::{self, Settings},
 };
+use campana_dispatch::notification_log::Abandoned;
 use campana_storage::persist::Saved;
 
 /// The inputs for creating an engine.
@@ -29,6 +31,9 @@ pub struct Start {
     pub gossip: Option<campana_gossip::Settings>,
     /// The state that the last run stored.
     pub saved: Saved,
+    /// The pages that a second migration has removed from that state, to be reported.
+    #[doc(hidden)]
+    pub abandoned: Vec<Abandoned>,
     /// The seed of all random number generators.
     pub seed: Seed,
     /// The process's limit on open files, which limits the requests in flight.
@@ -45,6 +50,7 @@ impl Start {
             config,
             gossip: None,
             saved: Saved::default(),
+            abandoned: Vec::new(),
             seed,
             files_max: usize::MAX,
         }

@@ -9,6 +9,7 @@ mod flushes;
 mod hand_pages;
 mod heartbeats;
 mod held;
+mod host_files;
 mod overrides;
 mod posts;
 mod retries;

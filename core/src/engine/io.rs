@@ -25,7 +25,10 @@ use campana_snapshot::{
     compared::Comparison,
     request::{Request, RequestResult},
 };
-use campana_storage::{history::audit::AuditRecord, persist::Append};
+use campana_storage::{
+    history::audit::AuditRecord,
+    persist::{Append, News, Spare},
+};
 
 use super::{
     Served,
@@ -33,6 +36,8 @@ use super::{
     exchange::{EncodedState, FullState, Records},
     history::{Packed, Packing},
     reloader::{Regroup, Regrouped},
+    secrets::{SecretCheck, SecretErrors},
+    storage::Export,
 };
 
 /// An event that the runtime passes to the engine.
@@ -54,6 +59,9 @@ pub enum Input {
         /// The whole packet.
         bytes: Vec<u8>,
     },
+    /// The result of an [`Output::Export`]: the records that another process has written to the
+    /// files. A file that has any is unchanged, and another export follows their merge.
+    Exported(Box<News>),
     /// The configuration files have changed (`--config.auto-reload`). The result is only logged.
     FilesChanged,
     /// This configuration file keeps changing, so `--config.auto-reload` cannot load it.
@@ -70,6 +78,8 @@ pub enum Input {
     Resolved(ResolveId, Result<Vec<IpAddr>, String>),
     /// The result of an [`Output::Save`]. On success the file is durable under its final name.
     Saved(SaveId, Result<(), String>),
+    /// The result of an [`Output::CheckSecrets`].
+    SecretsChecked(Box<SecretErrors>),
     /// The server responded to a client request. Only sent while [`Output::Trace`] enables it.
     Served(Box<Served>),
     /// The result of an [`Output::Send`], an [`Output::Grpc`] or an [`Output::Mail`].
@@ -116,6 +126,8 @@ pub enum Output {
     Append(Append),
     /// Cancel an HTTP request or an email; its [`Input::Sent`] will be ignored.
     Cancel(SendId),
+    /// Run [`SecretCheck::run`] on a thread that may block. Needs `Capability::HostFiles`.
+    CheckSecrets(Box<SecretCheck>),
     /// Send a gossip packet. It may be dropped if the socket buffer is full.
     Datagram {
         /// The peer's address.
@@ -123,6 +135,9 @@ pub enum Output {
         /// The whole packet.
         bytes: Vec<u8>,
     },
+    /// Update Alertmanager's files, if the data directory has one of them. At most one export is
+    /// in flight. Needs `Capability::HostFiles`.
+    Export(Box<Export>),
     /// Check the resources that a configuration needs, and read all files that its template
     /// patterns match.
     Glob(ReadId, Box<RequiredFiles>),
@@ -149,6 +164,10 @@ pub enum Output {
     /// Replace a file in the data directory atomically: write a temporary file, sync it, rename it,
     /// and sync the directory.
     Save(SaveId, &'static str, Vec<u8>),
+    /// As [`Output::Save`] of the checkpoint. Before the rename, give the old file the spare's name
+    /// too, and create the spare's first journal file unless it exists. Needs
+    /// `Capability::HostFiles`.
+    SaveCheckpoint(SaveId, Box<Spare>, Vec<u8>),
     /// Send an HTTP request as [`Exchange`] describes, with the instant as its deadline.
     Send(SendId, Box<Exchange>, Instant),
     /// Open, write to or close a gossip stream. Commands of one stream keep their order.

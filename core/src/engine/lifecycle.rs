@@ -19,7 +19,11 @@ use campana_base::{
     rng::{Rng, Seed, Stream},
     time::{Now, Stamp, Timestamp},
 };
-use campana_config::{Config, Receiver, build::Build, settings::Settings};
+use campana_config::{
+    Config, Receiver,
+    build::Build,
+    settings::{Capability, Settings},
+};
 use campana_dispatch::{
     delivery::Deliveries,
     dispatcher::{self, Dispatcher},
@@ -29,21 +33,20 @@ use campana_dispatch::{
     },
     notifier::Notifier,
     on_call::{
-        OnCall, acknowledge,
+        OnCall,
         hand_pages::{self, responders},
     },
     state::{NewStart, RestoredAlerts, State},
 };
 use campana_gossip::Cluster;
 use campana_integrations::Integration;
-use campana_labels::Labels;
 use campana_model::{
     alert::{
         Alert, AlertBatch, Watch,
         firing::{Cause, End},
     },
     group::{self, FlushInProgress, Groups},
-    nflog::{Log, Notified, hashes::sorted},
+    nflog::{Log, Notified},
     on_call::OnCallStore,
     silence::{self, Silence},
 };
@@ -53,7 +56,7 @@ use campana_storage::{
         detail::{self, AlertState, Detail, Redirected, Timer},
         script::{Failure, LONG, Restart, RunningState},
     },
-    persist::{self, EarlierRuns, Saved},
+    persist::{self, EarlierRuns, LastRollback, Saved},
 };
 
 use super::{
@@ -75,13 +78,21 @@ use super::{
 impl Engine {
     /// Creates an engine. Drain [`poll`](Self::poll) before the first input.
     pub fn new(now: Now, start: Start) -> Self {
-        let Start { settings, external_url, hostname, config, gossip, mut saved, seed, files_max } =
-            start;
+        let Start {
+            settings,
+            external_url,
+            hostname,
+            config,
+            gossip,
+            mut saved,
+            mut abandoned,
+            seed,
+            files_max,
+        } = start;
         // If Alertmanager has run since, its configuration was the last one, and is unknown.
         let last_config =
             KnownConfig::extract(&mut saved.nflog).filter(|_| saved.merged_after.is_none());
         let reached = Reached::extract(&mut saved.nflog);
-        let has_dropped = saved.drop_inhibited(now.wall, &config.inhibit_rules);
 
         let user_agent = format!("Alertmanager/{}", Build::this().compatible);
         let rng = |stream| Rng::new(seed, stream);
@@ -107,6 +118,7 @@ impl Engine {
             auditor: Default::default(),
             reloader: Reloader::default(),
             scheduler: Scheduler::default(),
+            secrets: Default::default(),
             effects: Effects::new(settings.log_level),
             settings,
             started_at: now.wall,
@@ -119,11 +131,8 @@ impl Engine {
         engine.observers.configure(now, &config, &engine.settings, &mut engine.effects);
         engine.report(now, &Observation::Started);
         engine.nflog.restore_reached(reached);
-        let (abandoned, redirected) = engine.restore(now, saved, last_config);
-        if has_dropped {
-            // The stored state still has those alerts, but no longer their sources.
-            engine.storage.hasten_checkpoint(now.instant);
-        }
+        let (unreachable, redirected) = engine.restore(now, saved, last_config);
+        abandoned.extend(unreachable);
         engine.note_run_length(now);
         engine.on_call.start(&engine.state.lend(now), &mut engine.records);
         let Parts { cx, notifier, .. } = engine.parts(now);
@@ -157,7 +166,11 @@ impl Engine {
         mut saved: Saved,
         last_config: Option<KnownConfig>,
     ) -> (Vec<Abandoned>, Vec<Redirected>) {
-        let earlier_runs = saved.earlier_runs();
+        let mut earlier_runs = saved.earlier_runs();
+        if self.settings.capabilities.contains(&Capability::HostFiles) {
+            // With this record, the next start relies on the seal of Alertmanager's file.
+            earlier_runs.rollback.get_or_insert(LastRollback::NONE);
+        }
         let counts = [
             (Part::Silences, saved.silences.len()),
             (Part::Nflog, saved.nflog.len()),
@@ -182,9 +195,6 @@ impl Engine {
         let logged_at =
             saved.nflog.iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
         self.records = OnCallStore::extract(&mut saved.nflog, self.settings.data_retention);
-        // Nothing else shows that these have ended, so their next firing would be acknowledged.
-        let dropped = sorted(saved.dropped.iter().map(Labels::nflog_hash).collect());
-        acknowledge::expire_for(now.wall, &dropped, &mut self.records);
         let (cx, observers, _) = self.observing(now);
         observers.restore_health(&cx, saved.health);
         self.remove_shortened_silences(now);
@@ -285,6 +295,11 @@ impl Engine {
             Loading::Failed(error) => return self.end_reload(Err(error)),
             Loading::Loaded(config) => config,
         };
+        if self.replication.is_enabled()
+            && let Some(error) = config.gossip_bypass(&self.settings)
+        {
+            return self.end_reload(Err(error));
+        }
         if self.reloader.is_automatic() {
             if let Some(reason) = config.needs_confirmation(self.state.config()) {
                 self.report(now, &Observation::ReloadHeld(&reason));
@@ -438,6 +453,7 @@ impl Engine {
     fn announce_config(&mut self, now: Now) {
         let config = self.state.config().clone();
         self.report(now, &Observation::Configured(&config));
+        self.secrets.on_configured(now.instant);
     }
 
     /// Runs the next batch of the regrouping in progress, and resumes notifications after the last.

@@ -9,6 +9,7 @@ pub(crate) mod what_if;
 
 use alloc::{
     boxed::Box,
+    collections::BTreeMap,
     format,
     string::{String, ToString as _},
     sync::Arc,
@@ -145,6 +146,18 @@ impl Observers {
     pub(super) fn on_tested(&mut self, now: Now, receiver: &str, all: &[IntegrationTestResult]) {
         for result in all {
             self.health.tested((receiver, &result.integration), now.wall, result.error());
+        }
+    }
+
+    /// Records the integrations that lack a secret file, each with its error.
+    pub(super) fn on_secrets_checked(
+        &mut self,
+        now: Now,
+        errors: &BTreeMap<IntegrationKey, Arc<str>>,
+        fx: &mut Effects,
+    ) {
+        for (slot, change) in self.health.set_secret_errors(errors, now.wall) {
+            fx.log(health_changed(&slot, change));
         }
     }
 
@@ -834,8 +847,7 @@ fn log_config(cx: &ObserverContext<'_>, config: &Config, mut log: impl FnMut(Eve
         Some(file) => Event::ConfigurationLoaded { file },
         None => Event::ConfigurationEmbedded {},
     });
-    let is_open = cx.cluster.is_some() && cx.settings.cluster.tls_config.is_none();
-    for reason in config.access_rules().map(|rules| rules.warnings(is_open)).unwrap_or_default() {
+    for reason in config.access_rules().map(|rules| rules.warnings()).unwrap_or_default() {
         log(Event::AccessRulesUnsafe { reason });
     }
 }

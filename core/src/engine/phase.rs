@@ -16,14 +16,14 @@ pub(super) enum TimerStage {
     Gossip,
     /// Retries, deadlines and the ends of acknowledgements.
     Deliveries,
-    /// Leases, spans and the journal's timeout.
+    /// Leases, spans, the journal's timeout and Alertmanager's files.
     Upkeep,
     /// The end of a shutdown's grace period.
     Grace,
     Regrouping,
     /// The ends of silences, and a batch of an incremental task.
     Tasks,
-    /// Garbage collection, checkpoints, heartbeats and pages by hand.
+    /// Garbage collection, checkpoints, secret files, heartbeats and pages by hand.
     Rounds,
     Flushes,
     Escalations,

@@ -12,6 +12,8 @@
 //! A post of alerts waits for [`POST_DISK_WAIT`] at most, and then reports that its alerts are not
 //! stored yet. The disk counts as slow from then on, until an append is fast again.
 
+mod export;
+mod spare;
 mod tokens;
 
 use alloc::{
@@ -42,6 +44,8 @@ use campana_storage::persist::{
     AckCondition, Append, CHECKPOINT_FILE, Journal, Record, Round, Saved, Schedule, Space, Urgency,
 };
 
+pub use self::export::Export;
+use self::{export::Exporter, spare::Spares};
 use super::{Output, Work, checkpoint::Checkpoint, effects::Effects};
 
 /// How long a post of alerts waits for the disk before it gets status 503. Senders post one batch
@@ -97,6 +101,8 @@ pub(super) struct Storage {
     /// When the last checkpoint was written.
     saved_at: Option<Timestamp>,
     tokens: TokenFile,
+    pub(super) spares: Spares,
+    pub(super) exporter: Exporter,
 }
 
 /// An acknowledgement that waits for the append with this number.
@@ -183,7 +189,7 @@ impl Storage {
         let mut schedule =
             Schedule::new(now, settings.maintenance_interval, settings.alerts_gc_interval);
         // If a journal had to be replayed, an early checkpoint shortens the next start.
-        if saved.is_replayed {
+        if saved.is_replayed || saved.is_checkpoint_due {
             schedule.hasten(now);
         }
         Self {
@@ -202,6 +208,8 @@ impl Storage {
             covered_to: 0,
             saved_at: None,
             tokens: TokenFile::default(),
+            spares: Spares::new(settings, saved),
+            exporter: Exporter::default(),
         }
     }
 
@@ -226,6 +234,7 @@ impl Storage {
     pub(super) fn note_silence(&mut self, now: Instant, silences: &Silences, id: &silence::Id) {
         if let Some(silence) = silences.table().get(&id.0) {
             self.note(now, &Record::Silence(Cow::Borrowed(silence)), Urgency::Promised);
+            self.exporter.on_silence_changed(now);
         }
     }
 
@@ -457,9 +466,18 @@ impl Storage {
 
     /// Starts a checkpoint, unless one is in progress, and returns the first journal file that it
     /// will not cover. `is_last` says that the engine is shutting down.
-    pub(super) fn begin_checkpoint(&mut self, alerts: &Store, is_last: bool) -> Option<u64> {
+    pub(super) fn begin_checkpoint(
+        &mut self,
+        now: Timestamp,
+        alerts: &Store,
+        is_last: bool,
+    ) -> Option<u64> {
         if !self.schedule.begin() {
             return None;
+        }
+        self.spares.on_checkpoint_begun(now);
+        if self.spares.needs_new() {
+            self.journal.skip_unwritten_file();
         }
         self.covered_to = self.journal.begin_checkpoint_of(alerts, is_last);
         Some(self.covered_to)
@@ -480,12 +498,16 @@ impl Storage {
         self.encoding == Some(work)
     }
 
-    /// Writes the encoded checkpoint.
-    pub(super) fn write_checkpoint(&mut self, bytes: Vec<u8>, fx: &mut Effects) {
+    /// Writes the encoded checkpoint of a state with this many alerts.
+    pub(super) fn write_checkpoint(&mut self, bytes: Vec<u8>, alerts: usize, fx: &mut Effects) {
         self.encoding = None;
         let id = self.next_save_id();
         self.schedule.write(id);
-        fx.push(Output::Save(id, CHECKPOINT_FILE, bytes));
+        let has_room = self.space.shortage(alerts) == 0;
+        fx.push(match self.spares.plan(self.journal.covered(self.covered_to), has_room) {
+            Some(spare) => Output::SaveCheckpoint(id, Box::new(spare), bytes),
+            None => Output::Save(id, CHECKPOINT_FILE, bytes),
+        });
     }
 
     fn next_save_id(&mut self) -> SaveId {
@@ -504,8 +526,7 @@ impl Storage {
         self.schedule.fail(now);
     }
 
-    /// Ends a checkpoint. Returns the journal files that it covers, and whether the journal has
-    /// recovered.
+    /// Ends a checkpoint. Returns the files to remove, and whether the journal has recovered.
     pub(super) fn end_checkpoint(&mut self, now: Now, ok: bool) -> (Vec<String>, bool) {
         if ok {
             self.saved_at = Some(now.wall);
@@ -514,8 +535,10 @@ impl Storage {
         // The checkpoint was written, but the journal is still broken and needs another one.
         if ok && !has_recovered && self.journal.error().is_some() {
             self.schedule.hasten(now.instant + JOURNAL_RETRY);
+            self.spares.on_journal_bypassed(now.wall);
         }
-        (covered_files, has_recovered)
+        self.exporter.on_checkpoint_ended(now.instant);
+        (self.spares.on_checkpoint_ended(ok, covered_files), has_recovered)
     }
 
     /// Returns the earliest timeout of the journal and its waiters.
@@ -525,7 +548,13 @@ impl Storage {
         let oldest_post = self.post_deadline().map(deadline);
         let untimed_post = self.posts.back().filter(|post| !post.is_timed);
         let untimed_post = untimed_post.map(|post| deadline(post.since + POST_SLOW_DISK_WAIT));
-        earliest_of([self.journal.deadline(), step, oldest_post, untimed_post])
+        earliest_of([
+            self.journal.deadline(),
+            step,
+            oldest_post,
+            untimed_post,
+            self.exporter.deadline(),
+        ])
     }
 
     /// Returns when the next maintenance round is due.

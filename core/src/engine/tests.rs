@@ -177,6 +177,9 @@ impl World for Seen {
             Output::Datagram { .. } | Output::Resolve(..) | Output::Stream(..) => {
                 panic!("a node without a cluster gossips")
             }
+            Output::CheckSecrets(_) | Output::Export(_) | Output::SaveCheckpoint(..) => {
+                panic!("this runtime has not declared that it has the files of a host")
+            }
             output @ (Output::Glob(..) | Output::Cancel(_)) => successful_result(output),
         }
     }
@@ -203,6 +206,7 @@ impl Rig {
             hostname: Arc::from("am"),
             gossip: None,
             saved,
+            abandoned: Vec::new(),
             seed: Seed::from_number(1),
         };
         Self::begin(

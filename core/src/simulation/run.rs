@@ -152,13 +152,15 @@ pub fn successful_result(output: Output) -> Option<Input> {
     let accepted = |status| Ok(HttpResponse { status, ..HttpResponse::default() });
     Some(match output {
         Output::Append(append) => Input::Appended(append.id, Ok(())),
+        Output::CheckSecrets(check) => Input::SecretsChecked(check.run(|_| None).into()),
+        Output::Export(_) => Input::Exported(Default::default()),
         Output::Glob(id, _) => Input::Globbed(id, Ok(Vec::new())),
         Output::Grpc(id, ..) | Output::Send(id, ..) => Input::Sent(id, accepted(200)),
         Output::Mail(id, ..) => Input::Sent(id, accepted(250)),
         Output::Read(id, _) => Input::Read(id, Err("there are no files here".into())),
         Output::Record(id, ..) => Input::Recorded(id, Ok(())),
         Output::Resolve(id, _) => Input::Resolved(id, Err("there are no names here".into())),
-        Output::Save(id, ..) => Input::Saved(id, Ok(())),
+        Output::Save(id, ..) | Output::SaveCheckpoint(id, ..) => Input::Saved(id, Ok(())),
         Output::Work(id, work) => Input::Worked(id, work.run()),
         Output::Cancel(_)
         | Output::Datagram { .. }

@@ -6,9 +6,11 @@
 //! loses nothing:
 //!
 //! 1. The snapshot is taken; from here on changes go to a new journal file, number n.
-//! 2. The checkpoint, which records that only the files from n on apply to it, replaces the old
+//! 2. The old checkpoint gets a second name, as the new [`Spare`].
+//! 3. The checkpoint, which records that only the files from n on apply to it, replaces the old
 //!    one.
-//! 3. The journal files before n are removed. One that is left over is removed at the next start.
+//! 4. The former spare is removed with its journal files. One that is left over is removed at the
+//!    next start.
 //!
 //! A checkpoint is one file: eight magic bytes, a format version, the length and the CRC-32 of the
 //! body, and the body, a postcard-encoded [`Saved`]. It replaces its predecessor by an atomic
@@ -31,6 +33,7 @@ mod replay;
 mod runs;
 pub(crate) mod schedule;
 mod space;
+mod spare;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -41,15 +44,16 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     directory::{DataFile, Recovery, Step},
-    import::{Exported, NFLOG, SILENCES, export, export_checkpoint},
+    import::{Exported, NFLOG, SILENCES, export, export_silences},
     journal::{AckCondition, Append, Journal, Sync, Urgency, generation_of},
     lazy_file::{LazyFile, ReadError},
-    merge::AlertmanagerFiles,
+    merge::{AlertmanagerFiles, News, SecondMigration},
     record::{GroupMark, GroupState, Record, Refreshed},
     recover::{is_state, recover, recover_lazily},
-    runs::{EarlierRuns, LastRun, OwnEnd, RunLength},
+    runs::{EarlierRuns, LastRollback, LastRun, OwnEnd, RunLength},
     schedule::{Round, Schedule},
     space::{Space, Volume},
+    spare::Spare,
     stream::decode_stream,
 };
 
@@ -57,7 +61,6 @@ use campana_base::{
     cow_slab::{Snapshot, Sorted},
     time::Timestamp,
 };
-use campana_labels::Labels;
 use campana_model::{
     alert::{Alert, Entry},
     health, nflog, silence,
@@ -111,9 +114,13 @@ pub struct Saved {
     /// The log entries after this time come from Alertmanager's file, which has no alerts.
     #[serde(skip)]
     pub merged_after: Option<Timestamp>,
-    /// The stored alerts that were dropped, because they have ended under Alertmanager.
+    /// The previous checkpoint, if it leads to the current one.
     #[serde(skip)]
-    pub dropped: Vec<Labels>,
+    pub spare: Option<Spare>,
+    /// Whether a checkpoint is due soon although no journal was replayed: the start has rewritten
+    /// it and left no spare, or Alertmanager's files are not campana's.
+    #[serde(skip)]
+    pub is_checkpoint_due: bool,
 }
 
 /// A [history](crate::history) file found at startup.

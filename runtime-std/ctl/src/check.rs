@@ -18,6 +18,9 @@ use crate::{
 /// The file name that is used for standard input.
 const STDIN: &str = "/dev/stdin";
 
+const CLUSTER_ADDRESS: &str = "cluster.listen-address";
+const CLUSTER_TLS: &str = "cluster.tls-config";
+
 /// The beginnings of the failures with which a reload still succeeds. The `reload` script of the
 /// Debian package looks for them.
 const ONLY_WARNS: &str = "a server loads these files, but does not notify as intended";
@@ -33,7 +36,7 @@ pub(crate) fn check(session: &Session) -> Result<(), Failure> {
         }
         files.push(STDIN.to_owned());
     }
-    let flags = [EXPAND_ENV, "web.config.file", "cluster.listen-address", "cluster.tls-config"];
+    let flags = [EXPAND_ENV, "web.config.file", CLUSTER_ADDRESS, CLUSTER_TLS];
     let mut settings = configuration::settings(session, &flags)?;
     if session.switch("alertmanager") && !session.switch(EXPAND_ENV) {
         // The references are listed as obstacles.
@@ -99,6 +102,7 @@ impl Check<'_> {
             }
         }
         self.check_required_files(&mut config, settings);
+        self.check_gossip(&config, settings);
         self.report_warnings(config);
         Ok(())
     }
@@ -142,6 +146,23 @@ impl Check<'_> {
         }
     }
 
+    /// Fails if gossip would bypass the access rules. Without cluster flags, a server with rules
+    /// keeps that port closed.
+    fn check_gossip(&mut self, config: &Config, settings: &Settings) {
+        let session = self.session;
+        let has_cluster_flags =
+            [CLUSTER_ADDRESS, CLUSTER_TLS].iter().any(|flag| session.given(flag).is_some());
+        // An unusable TLS file has been reported among the required files.
+        if has_cluster_flags
+            && session.optional(CLUSTER_ADDRESS).is_some()
+            && !session.switch("cluster.trusted-network")
+            && let Ok(settings) = validate::with_gossip_tls(settings.clone())
+            && let Some(error) = config.gossip_bypass(&settings)
+        {
+            self.fail(&error);
+        }
+    }
+
     fn report_warnings(&mut self, mut config: Config) {
         let Self { session, file, .. } = *self;
         if session.switch("strict") && !config.untold.is_empty() {
@@ -153,9 +174,7 @@ impl Check<'_> {
             self.fail(&format!("{ONLY_WARNS}:\n{}", Vec::from_iter(lines).join("\n")));
             config.warnings.retain(|warning| !config.failures.contains(warning));
         }
-        let is_gossip_open = session.optional("cluster.listen-address").is_some()
-            && session.optional("cluster.tls-config").is_none();
-        let bypasses = config.access_rules().map(|it| it.warnings(is_gossip_open));
+        let bypasses = config.access_rules().map(|rules| rules.warnings());
         bypasses.into_iter().flatten().for_each(|warning| session.warn(warning));
         config.warnings.iter().for_each(|it| session.warn(config.warning_text(file, it)));
         let (no_overrides, now) = (Default::default(), crate::session::now());

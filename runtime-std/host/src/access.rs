@@ -1,6 +1,7 @@
 //! The active access rules, shared by the event loop and the threads that serve requests.
 
 use std::{
+    collections::BTreeMap,
     fs,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError, RwLock,
@@ -12,7 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_base::event::Event;
+use campana_base::{event::Event, text};
 use campana_config::access::{Actor, Peer, RefusalLimit, Rules, TokenError};
 use campana_core::engine::Input;
 use campana_web::api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site};
@@ -21,6 +22,9 @@ use crate::{clock::Clock, files, log::Log, web::WebConfig};
 
 /// Minimum interval between two reads of the token files. Only a request triggers one.
 const TOKEN_RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long a token file may be empty, as it is while it is written, before its token is revoked.
+const EMPTY_TOKEN_GRACE: Duration = Duration::from_secs(20);
 
 /// Identifies the senders of requests, and admits or refuses the requests.
 #[derive(Debug)]
@@ -51,8 +55,31 @@ impl ActiveRules {
 #[derive(Debug)]
 struct TokenCheck {
     at: Instant,
-    /// The errors of that check, which have been logged.
-    errors: Vec<TokenError>,
+    /// The events about the unusable files of that check, which have been logged.
+    events: Vec<Event>,
+    /// The files that it found empty, each with the first check in a row that did.
+    empty_since: BTreeMap<String, Instant>,
+}
+
+impl TokenCheck {
+    fn new() -> Self {
+        Self { at: Instant::now(), events: Vec::new(), empty_since: BTreeMap::new() }
+    }
+
+    /// Returns whether a file has stayed empty for too long, given the `last` check. There is no
+    /// check without a request, so the time of the file counts too.
+    fn has_stayed_empty(&mut self, file: &str, last: &Self) -> bool {
+        let is_blank =
+            |bytes: Vec<u8>| text::decode(&bytes).is_ok_and(|text| text.trim().is_empty());
+        if !files::read(file).is_ok_and(is_blank) {
+            return false;
+        }
+        let since = last.empty_since.get(file).copied().unwrap_or(self.at);
+        self.empty_since.insert(file.into(), since);
+        let unchanged = fs::metadata(file).and_then(|file| file.modified()).ok();
+        let unchanged = unchanged.and_then(|at| at.elapsed().ok()).unwrap_or_default();
+        since.elapsed().max(unchanged) >= EMPTY_TOKEN_GRACE
+    }
 }
 
 /// The result of authenticating a request.
@@ -77,7 +104,7 @@ impl AccessControl {
         Self {
             has_rules: AtomicBool::new(rules.is_some()).into(),
             rules: RwLock::new(rules.map(ActiveRules::new)),
-            last_token_check: Mutex::new(TokenCheck { at: Instant::now(), errors: Vec::new() }),
+            last_token_check: Mutex::new(TokenCheck::new()),
             refusals: Mutex::default(),
             clock,
             log,
@@ -104,8 +131,8 @@ impl AccessControl {
             && self.due_token_check().is_some()
     }
 
-    /// Reads the token files again; may block. A deleted file revokes its token. Any other
-    /// unusable file keeps it, because it may be half written.
+    /// Reads the token files again; may block. A file that is deleted or stays empty revokes its
+    /// token. Any other unusable file keeps it, because it may be half written.
     pub fn reload_tokens(&self) {
         let (Some(mut check), Some(old)) = (self.due_token_check(), self.rules()) else { return };
         let mut new = Rules::clone(&old);
@@ -113,18 +140,23 @@ impl AccessControl {
         if new != *old {
             self.log.write(&Event::TokenRotated {});
         }
-        for error in &errors {
-            let event = if matches!(fs::exists(&error.file), Ok(false)) {
-                new.revoke_token(&error.file);
-                Event::TokenRevoked { file: error.file.clone() }
+        let mut next = TokenCheck::new();
+        for TokenError { file, text } in errors {
+            let event = if matches!(fs::exists(&file), Ok(false)) {
+                new.revoke_token(&file);
+                Event::TokenRevoked { file }
+            } else if next.has_stayed_empty(&file, &check) {
+                new.revoke_token(&file);
+                Event::TokenEmptied { file }
             } else {
-                Event::TokenReloadFailed { err: error.text.clone() }
+                Event::TokenReloadFailed { err: text }
             };
-            if !check.errors.contains(error) {
+            if !check.events.contains(&event) {
                 self.log.write(&event);
             }
+            next.events.push(event);
         }
-        *check = TokenCheck { at: Instant::now(), errors };
+        *check = next;
         if new != *old {
             let mut active = self.rules.write().unwrap_or_else(PoisonError::into_inner);
             // A reload may have replaced the rules meanwhile.

@@ -5,7 +5,6 @@
 
 use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
-use campana_base::event::Event;
 use campana_client::{Exchange, smtp::Session, stream_protocol::StreamProtocol};
 use campana_config::access::Actor;
 use campana_core::{
@@ -13,11 +12,11 @@ use campana_core::{
         Engine, Execute, Input, Output, Request, RequestResult, Response, Snapshot, Work,
         WorkResult,
     },
-    id::{CallId, ResolveId, SendId, StreamId},
+    id::{CallId, ResolveId, SaveId, SendId, StreamId},
     time::Instant,
 };
 use campana_gossip::StreamCommand;
-use campana_storage::persist::CHECKPOINT_FILE;
+use campana_storage::persist::{CHECKPOINT_FILE, Spare};
 
 use crate::{
     access::AccessControl,
@@ -175,7 +174,6 @@ impl<'a, B: Backend> EventLoop<'a, B> {
             pending,
             stopped_at,
             replaceable_journal,
-            retention: *engine.settings().data_retention(),
         };
         let now = resources.clock.now();
         let deadline = engine.turn(now, next_input, &mut executor);
@@ -253,8 +251,16 @@ struct OutputExecutor<'a, B: Backend> {
     pending: &'a RefCell<Pending<B>>,
     stopped_at: &'a mut Option<std::time::Instant>,
     replaceable_journal: Option<u64>,
-    /// The value of `--data.retention`.
-    retention: Duration,
+}
+
+impl<B: Backend> OutputExecutor<'_, B> {
+    fn save(&self, id: SaveId, name: &'static str, bytes: Vec<u8>, spare: Option<Spare>) {
+        let Resources { log, journal, .. } = self.resources;
+        let (volume, replaceable, log) = (journal.volume().clone(), self.replaceable_journal, *log);
+        self.backend.spawn_disk_io(move || {
+            Input::Saved(id, volume.save(name, &bytes, spare, replaceable, log))
+        });
+    }
 }
 
 impl<B: Backend> Execute for OutputExecutor<'_, B> {
@@ -269,7 +275,15 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
                     B::cancel(delivery);
                 }
             }
+            Output::CheckSecrets(check) => backend.spawn_disk_io(move || {
+                Input::SecretsChecked(Box::new(check.run(validate::read_secret)))
+            }),
             Output::Datagram { to, bytes } => backend.send_datagram(to, &bytes),
+            Output::Export(export) => {
+                let (updater, log) = (journal.rollback().clone(), *log);
+                backend
+                    .spawn_disk_io(move || Input::Exported(Box::new(updater.update(*export, log))));
+            }
             Output::Glob(id, needs) => {
                 let log = *log;
                 backend.spawn_disk_io(move || {
@@ -305,19 +319,9 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
                 }
             }
             Output::Resolve(id, host) => backend.resolve(id, host),
-            Output::Save(id, name, bytes) => {
-                let (volume, replaceable, log) =
-                    (journal.volume().clone(), self.replaceable_journal, *log);
-                let (rollback, retention) = (journal.rollback().clone(), self.retention);
-                backend.spawn_disk_io(move || {
-                    let result = volume.save(name, &bytes, replaceable, log);
-                    if name == CHECKPOINT_FILE
-                        && let Err(err) = rollback.update(&bytes, retention)
-                    {
-                        log.write(&Event::AlertmanagerFilesStale { err });
-                    }
-                    Input::Saved(id, result)
-                });
+            Output::Save(id, name, bytes) => self.save(id, name, bytes, None),
+            Output::SaveCheckpoint(id, spare, bytes) => {
+                self.save(id, CHECKPOINT_FILE, bytes, Some(*spare));
             }
             Output::Send(id, exchange, at) => {
                 pending.deliveries.insert(id, backend.start_request(id, exchange, at));

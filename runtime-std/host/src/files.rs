@@ -181,9 +181,19 @@ pub fn record(path: Option<&str>, bytes: &[u8], data_directory: &Path) -> Result
 
 /// Replaces a file atomically: after a crash it has either the old or the new content in full.
 pub fn save(directory: &str, name: &str, bytes: &[u8]) -> Result<(), String> {
+    save_after(directory, name, bytes, || Ok(()))
+}
+
+/// As [`save`]. `last_step` runs when the new content is on disk, and before it has the name.
+pub(crate) fn save_after(
+    directory: &str,
+    name: &str,
+    bytes: &[u8],
+    last_step: impl FnOnce() -> io::Result<()>,
+) -> Result<(), String> {
     let directory = Path::new(directory);
     let temporary = directory.join(format!("{name}.tmp"));
-    let result = replace(directory, &temporary, &directory.join(name), bytes);
+    let result = replace(directory, &temporary, &directory.join(name), bytes, last_step);
     if result.is_err() {
         // Nothing more can be done about a file that cannot even be removed.
         fs::remove_file(&temporary).ok();
@@ -191,7 +201,13 @@ pub fn save(directory: &str, name: &str, bytes: &[u8]) -> Result<(), String> {
     result.map_err(|e| format!("write {}: {e}", directory.join(name).display()))
 }
 
-fn replace(directory: &Path, temporary: &Path, name: &Path, bytes: &[u8]) -> io::Result<()> {
+fn replace(
+    directory: &Path,
+    temporary: &Path,
+    name: &Path,
+    bytes: &[u8],
+    last_step: impl FnOnce() -> io::Result<()>,
+) -> io::Result<()> {
     let mode = if name.ends_with(TOKENS_FILE) { 0o600 } else { modes::FILE };
     // A leftover would keep its mode, and may be open elsewhere.
     fs::remove_file(temporary).ok();
@@ -204,6 +220,7 @@ fn replace(directory: &Path, temporary: &Path, name: &Path, bytes: &[u8]) -> io:
     }
     file.sync_all()?;
     drop(file);
+    last_step()?;
     fs::rename(temporary, name)?;
     File::open(directory)?.sync_all()
 }

@@ -6,13 +6,18 @@ use std::{
     path::Path,
 };
 
-use campana_config::settings::Settings;
+use campana_config::{Config, settings::Settings};
+use campana_core::engine::Abandoned;
 use campana_storage::persist::{self, LazyFile, Recovery};
 
 use crate::{lazy_files, rollback};
 
-/// Recovers the state. The error names the file and the remedy.
-pub(crate) fn recover(settings: &Settings) -> Result<Recovery, String> {
+/// Recovers the state, and changes no file. With the `config` of a server, it also returns the
+/// pages that a second migration abandons. The error names the file and the remedy.
+pub(crate) fn recover(
+    settings: &Settings,
+    config: Option<&Config>,
+) -> Result<(Recovery, Vec<Abandoned>), String> {
     let directory = settings.storage_path().trim_end_matches('/');
     let files = list(Path::new(directory))?;
     let mut recovery = persist::recover_lazily(
@@ -21,8 +26,8 @@ pub(crate) fn recover(settings: &Settings) -> Result<Recovery, String> {
         Some(*settings.alerts_gc_interval()),
     )
     .map_err(|text| format!("{directory}/{text}"))?;
-    rollback::merge(&mut recovery, &files, settings);
-    Ok(recovery)
+    let abandoned = rollback::merge(&mut recovery, &files, settings, config);
+    Ok((recovery, abandoned))
 }
 
 /// Copies a file within a directory, atomically and durably, without holding it in memory.

@@ -1,5 +1,5 @@
 //! Alertmanager's files in the data directory. campana keeps them current, so that a rollback needs
-//! no export, and merges Alertmanager's changes at the next start. These functions block.
+//! no export, and merges the changes of other processes. These functions block.
 
 use std::{
     collections::BTreeMap,
@@ -7,24 +7,37 @@ use std::{
     os::unix::fs::{MetadataExt as _, lchown},
     path::{Path, PathBuf},
     sync::{Mutex, PoisonError},
-    time::{Duration, UNIX_EPOCH},
+    time::UNIX_EPOCH,
 };
 
 use campana_base::{
     event::{Event, Part},
     hash::xxh64,
 };
-use campana_config::settings::Settings;
-use campana_core::time::Timestamp;
-use campana_storage::persist::{self, AlertmanagerFiles, LazyFile, NFLOG, Recovery, SILENCES};
+use campana_config::{Config, settings::Settings};
+use campana_core::{
+    engine::{Abandoned, Export, forget_alerts},
+    time::Timestamp,
+};
+use campana_storage::persist::{AlertmanagerFiles, LazyFile, NFLOG, News, Recovery, SILENCES};
 
-use crate::files;
+use crate::{clock, files, log::Log};
 
 /// The ending of the copy of a file as campana first found it.
 const ORIGINAL: &str = ".original";
 
-/// Merges Alertmanager's changes into the state that was recovered from `files`.
-pub(crate) fn merge(recovery: &mut Recovery, files: &[LazyFile], settings: &Settings) {
+/// Maximum tries of one update, if another process keeps replacing a file while it is written.
+/// After that the update fails, and the next one tries again.
+const TRIES_MAX: usize = 3;
+
+/// Merges Alertmanager's changes into the state that was recovered from `files`. With the `config`
+/// of a server, a second migration also forgets alerts, whose abandoned pages are returned.
+pub(crate) fn merge(
+    recovery: &mut Recovery,
+    files: &[LazyFile],
+    settings: &Settings,
+    config: Option<&Config>,
+) -> Vec<Abandoned> {
     let directory = Path::new(settings.storage_path());
     let modified = |name: &str| {
         let time = fs::metadata(directory.join(name)).ok()?.modified().ok()?;
@@ -32,7 +45,9 @@ pub(crate) fn merge(recovery: &mut Recovery, files: &[LazyFile], settings: &Sett
     };
     let own = files.iter().filter(|file| ![SILENCES, NFLOG].contains(&&*file.name));
     // Without a state of campana, the files were imported whole.
-    let Some(state_modified) = own.filter_map(|file| modified(&file.name)).max() else { return };
+    let Some(state_modified) = own.filter_map(|file| modified(&file.name)).max() else {
+        return Vec::new();
+    };
     let mut read = |part, name| {
         read_if_present(&directory.join(name)).unwrap_or_else(|err| {
             recovery.events.push(Event::ImportIncomplete { part, err });
@@ -41,78 +56,112 @@ pub(crate) fn merge(recovery: &mut Recovery, files: &[LazyFile], settings: &Sett
     };
     let (silences, nflog) = (read(Part::Silences, SILENCES), read(Part::Nflog, NFLOG));
     if silences.is_none() && nflog.is_none() {
-        return;
+        return Vec::new();
     }
-    let is_maintained =
-        silences.is_some() && directory.join(format!("{SILENCES}{ORIGINAL}")).exists();
     let files = AlertmanagerFiles {
-        silences: silences.unwrap_or_default(),
-        nflog: nflog.unwrap_or_default(),
-        maintained_silences_modified: modified(SILENCES).filter(|_| is_maintained),
+        silences,
+        nflog,
+        is_maintained: directory.join(format!("{SILENCES}{ORIGINAL}")).exists(),
+        nflog_modified: modified(NFLOG).unwrap_or_default(),
         state_modified,
     };
-    recovery.merge(&files, *settings.data_retention());
+    let (now, retention, mut abandoned) = (clock::wall(), *settings.data_retention(), Vec::new());
+    recovery.merge(&files, now, retention, |recovery, migration| {
+        if let Some(config) = config {
+            abandoned = forget_alerts(recovery, migration, config, now, retention);
+        }
+    });
+    abandoned
 }
 
 /// Keeps Alertmanager's files current while a server runs.
 #[derive(Debug)]
 pub(crate) struct Updater {
     directory: PathBuf,
-    /// The hash of each file as the server found it at its start, or has last written it.
+    /// The hash of the last content of each file that the server has written or merged.
     known: Mutex<BTreeMap<&'static str, u64>>,
 }
 
 impl Updater {
     pub(crate) fn new(directory: &str) -> Self {
-        let directory = PathBuf::from(directory);
-        let hash = |name| Some((name, xxh64(&fs::read(directory.join(name)).ok()?)));
-        let known = Mutex::new([SILENCES, NFLOG].into_iter().filter_map(hash).collect());
-        Self { directory, known }
+        Self { directory: directory.into(), known: Mutex::default() }
     }
 
-    /// Writes the state of a checkpoint to the files, if the directory has one of them.
-    pub(crate) fn update(&self, checkpoint: &[u8], retention: Duration) -> Result<(), String> {
+    /// Updates the files, if the directory has one of them. A file with records that the server
+    /// lacks stays as it is, and those records are returned.
+    pub(crate) fn update(&self, export: Export, log: Log) -> News {
+        let mut news = News::default();
         if ![SILENCES, NFLOG].iter().any(|name| self.directory.join(name).exists()) {
-            return Ok(());
+            return news;
         }
-        let mut files = persist::export_checkpoint(checkpoint, retention).into_iter();
-        files.try_for_each(|(_, name, _, bytes)| self.replace(name, &bytes))
+        let (now, retention) = export.times();
+        for (name, bytes) in export.encode() {
+            let mut has_news = |theirs: &[u8]| {
+                let before = news.len();
+                let events = news.add(name, [&bytes, theirs], now, retention);
+                events.iter().for_each(|event| log.write(event));
+                news.len() > before
+            };
+            if let Err(err) = self.replace(name, &bytes, &mut has_news) {
+                log.write(&Event::AlertmanagerFilesStale { err });
+            }
+        }
+        news
     }
 
-    /// Replaces a file, unless it is unreadable or has changes that have not been merged.
-    fn replace(&self, name: &'static str, bytes: &[u8]) -> Result<(), String> {
+    /// Replaces a file, unless it is unreadable, or another process has written it and it
+    /// `has_news`.
+    fn replace(
+        &self,
+        name: &'static str,
+        bytes: &[u8],
+        has_news: &mut dyn FnMut(&[u8]) -> bool,
+    ) -> Result<(), String> {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let path = self.directory.join(name);
-        let current = read_if_present(&path)?;
-        // A new file is an export that prepares a rollback, and is kept as the original.
-        let is_foreign = |current: &[u8]| known.get(name).is_some_and(|own| *own != xxh64(current));
-        if current.as_deref().is_some_and(is_foreign) {
-            return Err(format!(
-                "another process has written {}, so campana no longer updates it; give each \
-                 running server its own --storage.path, and export to another directory",
-                path.display()
-            ));
+        let version = || fs::metadata(&path).ok().map(|file| (file.ino(), file.modified().ok()));
+        for _ in 0..TRIES_MAX {
+            let (read_version, current) = (version(), read_if_present(&path)?);
+            let original = format!("{name}{ORIGINAL}");
+            if !self.directory.join(&original).exists() {
+                let content = current.as_deref().unwrap_or_default();
+                save(&self.directory, &original, content, || Ok(()))?;
+            }
+            if let Some(current) = &current {
+                let hash = xxh64(current);
+                let is_foreign = known.insert(name, hash) != Some(hash);
+                if current == bytes || (is_foreign && has_news(current)) {
+                    return Ok(());
+                }
+            }
+            // Writing takes long enough for Alertmanager to end its shutdown.
+            let mut is_overtaken = false;
+            let result = save(&self.directory, name, bytes, || {
+                is_overtaken = version() != read_version;
+                if is_overtaken { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
+            });
+            if !is_overtaken {
+                return result.map(|()| _ = known.insert(name, xxh64(bytes)));
+            }
         }
-        let original = format!("{name}{ORIGINAL}");
-        if !self.directory.join(&original).exists() {
-            save(&self.directory, &original, current.as_deref().unwrap_or_default())?;
-        }
-        let is_current = current.as_deref() == Some(bytes);
-        let result = if is_current { Ok(()) } else { save(&self.directory, name, bytes) };
-        // The sync of the directory can fail after the file was replaced.
-        if result.is_ok() || fs::read(&path).is_ok_and(|written| written == bytes) {
-            known.insert(name, xxh64(bytes));
-        }
-        result
+        Err(format!(
+            "another process keeps replacing {}; give each running server its own --storage.path",
+            path.display()
+        ))
     }
 }
 
 /// Replaces a file, and gives it to the user and group as whom Alertmanager runs, because others
 /// cannot read it. Those own its files, or else the directory.
-fn save(directory: &Path, name: &str, bytes: &[u8]) -> Result<(), String> {
+fn save(
+    directory: &Path,
+    name: &str,
+    bytes: &[u8],
+    last_step: impl FnOnce() -> io::Result<()>,
+) -> Result<(), String> {
     let paths = [directory.join(SILENCES), directory.join(NFLOG), directory.into()];
     let owners = Vec::from_iter(paths.iter().filter_map(|path| fs::metadata(path).ok()));
-    files::save(&directory.to_string_lossy(), name, bytes)?;
+    files::save_after(&directory.to_string_lossy(), name, bytes, last_step)?;
     // Root's files are copies, or those of an Alertmanager that can read any.
     if let Some(owner) = owners.iter().find(|owner| owner.uid() != 0).or(owners.last()) {
         let user = rustix::process::geteuid().is_root().then(|| owner.uid());

@@ -32,6 +32,7 @@ use crate::{
     log::Log,
     process, service_manager, socket_activation,
     storage::{self, Lock, Writer},
+    validate,
     web::WebConfig,
     zone,
 };
@@ -146,15 +147,15 @@ pub fn restore(
         line.trim_end().to_owned()
     };
     let (config, _) = read_config(&log, &settings).map_err(describe)?;
-    let (saved, lock) = storage::open(&log, &settings).map_err(describe)?;
+    let opened = storage::open(&settings, &config).map_err(describe)?;
     // Without a listener, there is no default address to link to.
     let url = settings.web_external_url().as_ref().map(|_| external_url(&settings, &[]));
     let url = url.transpose().map_err(describe)?.map(|it| it.text).unwrap_or_default();
     let seed = Seed(clock::seed().map_err(|e| format!("read /dev/urandom: {e}"))?);
     let access = Arc::new(AccessControl::new(config.access_rules().cloned(), clock, log));
     let start = Start::new(settings.clone(), config, seed)
-        .with_address(url.into(), process::hostname().into())
-        .with_saved(saved);
+        .with_address(url.into(), process::hostname().into());
+    let (start, lock) = opened.commit(&log, start).map_err(describe)?;
     let mut engine = Engine::new(clock.now(), start);
     storage::restore_tokens(&mut engine, &settings);
     let journal = Writer::start(settings.storage_path(), on_appended)
@@ -176,6 +177,7 @@ fn on_this_host(settings: Settings) -> (Settings, Log) {
         .with(Capability::AccessControl)
         .with(Capability::Credentials)
         .with(Capability::FailureDetails)
+        .with(Capability::HostFiles)
         .with(Capability::OrderedWrites);
     (settings, log)
 }
@@ -189,21 +191,30 @@ fn start(
     has_http2: bool,
 ) -> Result<Started, Event> {
     settings.start_events().iter().for_each(|event| log.write(event));
-    let mut settings = Arc::new(with_default_config(settings));
+    let settings = validate::with_gossip_tls(with_default_config(settings))
+        .map_err(|err| Event::ListenFailed { address: "--cluster.tls-config".into(), err })?;
+    let mut settings = Arc::new(settings);
     let (config, watcher) = read_config(&log, &settings)?;
-    let (saved, lock) = storage::open(&log, &settings)?;
+    let opened = storage::open(&settings, &config)?;
     let web = settings.web_config_file().as_ref().map(|file| {
         let failed = |err| Event::ListenFailed { address: "--web.config.file".into(), err };
         WebConfig::open(file, has_http2, clock, log).map_err(failed)
     });
     let mut web = web.transpose()?;
-    let listeners = bind(&settings)?;
     let is_protected =
         config.access_rules().is_some() || web.as_ref().is_some_and(WebConfig::authenticates);
     if is_protected && settings.is_clustered_by_default() {
         log.write(&Event::GossipClosed {});
         settings = Arc::new(Arc::unwrap_or_clone(settings).without_cluster());
     }
+    if let Some(err) = config.gossip_bypass(&settings) {
+        let address = settings.cluster().listen_address.clone().unwrap_or_default();
+        return Err(Event::ListenFailed { address, err });
+    }
+    if is_protected && settings.is_gossip_unprotected() {
+        log.write(&Event::GossipUnprotected {});
+    }
+    let listeners = bind(&settings)?;
     let (sockets, gossip) = gossip::open(&log, &settings)?.unzip();
     let external_url = external_url(&settings, &listeners)?;
     let seed = Seed(clock::seed().map_err(|e| startup_failed("/dev/urandom", &e))?);
@@ -212,8 +223,8 @@ fn start(
     let start = Start::new(settings.clone(), config, seed)
         .with_address(external_url.text.as_str().into(), process::hostname().into())
         .with_file_limit(files_max)
-        .with_saved(saved)
         .with_gossip(gossip);
+    let (start, lock) = opened.commit(&log, start)?;
     let cores = thread::available_parallelism().map_or(1, usize::from);
     Ok(Started {
         clock,

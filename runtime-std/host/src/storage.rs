@@ -15,9 +15,9 @@ use std::{
 };
 
 use campana_base::event::{Event, Part};
-use campana_config::{DEMO_LABEL, settings::Settings};
-use campana_core::engine::{Engine, Input};
-use campana_storage::persist::{self, Append, Recovery, Saved, Step};
+use campana_config::{Config, DEMO_LABEL, settings::Settings};
+use campana_core::engine::{Abandoned, Engine, Input, Start};
+use campana_storage::persist::{self, Append, Recovery, Step};
 
 use crate::{files, history, log::Log, modes, pool::Pool, recovery, rollback, volume::Monitor};
 
@@ -33,25 +33,44 @@ pub struct Lock {
     _file: Option<File>,
 }
 
+/// A locked data directory with its recovered state, before any file has changed.
+pub(crate) struct Opened {
+    recovery: Recovery,
+    abandoned: Vec<Abandoned>,
+    lock: Lock,
+}
+
 /// Creates and locks the data directory, and recovers the state of the last run.
-pub fn open(log: &Log, settings: &Settings) -> Result<(Saved, Lock), Event> {
+pub(crate) fn open(settings: &Settings, config: &Config) -> Result<Opened, Event> {
     let directory = settings.storage_path().trim_end_matches('/');
     create_directory(directory)?;
     let lock = lock(Path::new(directory)).map_err(failed)?;
     modes::tighten(Path::new(directory));
-    let Recovery { mut saved, events, steps } = recovery::recover(settings).map_err(failed)?;
-    events.iter().for_each(|event| log.write(event));
-    for step in steps {
-        apply_step(Path::new(directory), &step).map_err(failed)?;
+    let (recovery, abandoned) = recovery::recover(settings, Some(config)).map_err(failed)?;
+    Ok(Opened { recovery, abandoned, lock })
+}
+
+impl Opened {
+    /// Carries out the recovery, and gives its state to `start`. Call it when nothing else can
+    /// prevent the start: a migration that fails while Alertmanager has the port must not count.
+    pub(crate) fn commit(self, log: &Log, mut start: Start) -> Result<(Start, Lock), Event> {
+        let Self { recovery: Recovery { mut saved, events, steps }, abandoned, lock } = self;
+        let settings = &start.settings;
+        let directory = Path::new(settings.storage_path().trim_end_matches('/'));
+        events.iter().for_each(|event| log.write(event));
+        for step in steps {
+            apply_step(directory, &step).map_err(failed)?;
+        }
+        if settings.config_file().is_some() || settings.extensions_file().is_some() {
+            saved.alerts.retain(|alert| alert.labels.iter().all(|label| label != DEMO_LABEL));
+        }
+        match history::list(directory) {
+            Ok(files) => saved.history = Some(files),
+            Err(e) => log.write(&Event::HistoryNotWritten { err: e.to_string() }),
+        }
+        start.abandoned = abandoned;
+        Ok((start.with_saved(saved), lock))
     }
-    if settings.config_file().is_some() || settings.extensions_file().is_some() {
-        saved.alerts.retain(|alert| alert.labels.iter().all(|label| label != DEMO_LABEL));
-    }
-    match history::list(Path::new(directory)) {
-        Ok(files) => saved.history = Some(files),
-        Err(e) => log.write(&Event::HistoryNotWritten { err: e.to_string() }),
-    }
-    Ok((saved, lock))
 }
 
 /// Gives a new node the rotated refresh tokens of the last run, and enables saving later ones.
@@ -66,7 +85,7 @@ pub fn restore_tokens(node: &mut Engine, settings: &Settings) {
 /// Exports the state in Alertmanager's format if the flags request it, and returns whether they do.
 pub fn export(log: &Log, settings: &Settings) -> Result<bool, Event> {
     let Some(to) = settings.storage_export() else { return Ok(false) };
-    let Recovery { saved, events, .. } = recovery::recover(settings).map_err(failed)?;
+    let (Recovery { saved, events, .. }, _) = recovery::recover(settings, None).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
     let is_new = !Path::new(to).exists();
     create_directory(to)?;

@@ -109,6 +109,15 @@ pub fn refusals(config: &mut Config, settings: &Settings) -> Vec<Refusal> {
     found
 }
 
+/// Adds to the settings whether `--cluster.tls-config` verifies clients. The error is that of an
+/// unusable file.
+pub fn with_gossip_tls(settings: Settings) -> Result<Settings, String> {
+    let cluster = settings.cluster();
+    let file = cluster.listen_address.as_ref().and(cluster.tls_config.as_deref());
+    let tls = file.map(gossip::parse_tls).transpose()?;
+    Ok(settings.with_verified_gossip(tls.is_some_and(|tls| tls.verifies_clients())))
+}
+
 fn client_paths(tls: &TlsConfig) -> Vec<&str> {
     pem_paths([tls.ca.as_ref(), tls.cert.as_ref()], tls.key.as_ref())
 }
@@ -133,12 +142,15 @@ fn pem_paths<'a>(
     paths
 }
 
+/// Reads a secret file for a check. Returns `None` for a pipe, which can be read only once.
+pub(crate) fn read_secret(path: &str) -> Option<Result<Vec<u8>, String>> {
+    let is_special = fs::metadata(path).is_ok_and(|file| !file.is_file() && !file.is_dir());
+    (!is_special).then(|| files::read(path))
+}
+
 fn secret_file(path: &str) -> Result<(), String> {
-    // A pipe can be read only once.
-    if fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir()) {
-        return Ok(());
-    }
-    match text::decode(&files::read(path)?) {
+    let Some(content) = read_secret(path) else { return Ok(()) };
+    match text::decode(&content?) {
         Ok(text) if text.trim().is_empty() => Err(format!("{path} is empty")),
         Ok(_) => Ok(()),
         Err(_) => Err(format!("{path} is not valid UTF-8")),

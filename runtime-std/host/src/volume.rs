@@ -4,16 +4,16 @@
 use std::{
     fs::{self, OpenOptions},
     io,
-    os::unix::fs::FileExt as _,
+    os::unix::fs::{FileExt as _, OpenOptionsExt as _},
     path::{Path, PathBuf},
     sync::{Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
 
 use campana_base::event::Event;
-use campana_storage::persist::{self, CHECKPOINT_FILE, Volume};
+use campana_storage::persist::{self, CHECKPOINT_FILE, Spare, Volume};
 
-use crate::{files, log::Log};
+use crate::{files, log::Log, modes};
 
 /// After a write, the volume is measured if this much time has passed, or if the writes since the
 /// last measurement have taken this fraction of the free space.
@@ -70,7 +70,8 @@ impl Monitor {
         let stat = rustix::fs::statvfs(&self.directory).ok().filter(|it| it.f_blocks > 0);
         let volume = stat.map(|it| {
             let [size, free] = [it.f_blocks, it.f_bavail].map(|n| n.saturating_mul(it.f_frsize));
-            Volume::new(size, free, self.journals(u64::MAX).map(|(size, _)| size).sum())
+            let (journal, spare) = self.sizes();
+            Volume::new(size, free, journal, spare)
         });
         let allowance = volume.map_or(u64::MAX, |it| it.free / MEASURE_PARTS);
         *self.state() = State { unreported: volume, measured_at: Instant::now(), allowance };
@@ -78,16 +79,26 @@ impl Monitor {
     }
 
     /// Replaces a file of the data directory. If a checkpoint does not fit because the journal has
-    /// filled the volume, it takes its room from a journal file before number `replaceable`.
+    /// filled the volume, it takes its room from a journal file before number `replaceable`. The
+    /// checkpoint that it replaces becomes the `spare`.
     pub(crate) fn save(
         &self,
         name: &str,
         bytes: &[u8],
+        spare: Option<Spare>,
         replaceable: Option<u64>,
         log: Log,
     ) -> Result<(), String> {
-        let save = || files::save(&self.directory.to_string_lossy(), name, bytes);
-        let (result, volume) = (save(), self.measure());
+        let directory = self.directory.to_string_lossy();
+        let keep_spare = || {
+            // Some file systems have no hard links, and the checkpoint matters more.
+            if let Some(Err(e)) = spare.map(|spare| self.keep(spare)) {
+                log.write(&Event::SpareNotKept { err: e.to_string() });
+            }
+            Ok(())
+        };
+        let (result, volume) =
+            (files::save_after(&directory, name, bytes, keep_spare), self.measure());
         let needed = bytes.len() as u64 + FILE_OVERHEAD;
         if result.is_err()
             && name == CHECKPOINT_FILE
@@ -97,15 +108,44 @@ impl Monitor {
             && size > needed
         {
             log.write(&Event::JournalTruncated { file: path.display().to_string(), bytes: needed });
-            return without_tail(&path, needed, save)
+            return without_tail(&path, needed, || files::save(&directory, name, bytes))
                 .map_err(|e| format!("{}: {e}", path.display()))?;
         }
         result
     }
 
+    /// Gives the checkpoint the name of a spare too. An empty file stands for the empty state.
+    fn keep(&self, spare: Spare) -> io::Result<()> {
+        let create = |name: &str| {
+            let mut options = OpenOptions::new();
+            options.append(true).create(true).mode(modes::FILE).open(self.directory.join(name))
+        };
+        create(&spare.first_journal())?;
+        let name = spare.file();
+        match fs::hard_link(self.directory.join(CHECKPOINT_FILE), self.directory.join(&name)) {
+            Err(e) if e.kind() == io::ErrorKind::NotFound => create(&name).map(drop),
+            result => result,
+        }
+    }
+
+    /// Returns the size of the journal since the checkpoint, and that of the spare with its own.
+    fn sizes(&self) -> (u64, u64) {
+        let spares = Vec::from_iter(self.entries().filter_map(|entry| {
+            Some((Spare::of_file(entry.file_name().to_str()?)?, entry.metadata().ok()?.len()))
+        }));
+        let journals = |before| self.journals(before).map(|(size, _)| size).sum::<u64>();
+        let of_spares = spares.iter().map(|(spare, _)| spare.end).max().map_or(0, journals);
+        let checkpoints: u64 = spares.iter().map(|(_, size)| size).sum();
+        (journals(u64::MAX).saturating_sub(of_spares), checkpoints + of_spares)
+    }
+
+    fn entries(&self) -> impl Iterator<Item = fs::DirEntry> {
+        fs::read_dir(&self.directory).into_iter().flatten().flatten()
+    }
+
     /// Returns the sizes and paths of the journal files before a number.
     fn journals(&self, before: u64) -> impl Iterator<Item = (u64, PathBuf)> {
-        fs::read_dir(&self.directory).into_iter().flatten().flatten().filter_map(move |entry| {
+        self.entries().filter_map(move |entry| {
             persist::generation_of(entry.file_name().to_str()?).filter(|it| *it < before)?;
             Some((entry.metadata().ok()?.len(), entry.path()))
         })

@@ -11,6 +11,8 @@
 //! long instead. The results are printed, and saved in `target/tmp/crash-*.txt`.
 #![allow(clippy::print_stderr, reason = "the figures are the result")]
 
+mod damage;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     env, fs,

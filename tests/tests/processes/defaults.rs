@@ -1,12 +1,15 @@
 //! A server that is started without care stays safe: its files, its ports and its data directory.
 
 mod check;
+mod gossip;
+mod secret_files;
 mod secrets;
 
 use std::{
     fs::{self, Permissions},
     os::unix::fs::{PermissionsExt as _, symlink},
     path::Path,
+    time::{Duration, Instant, SystemTime},
 };
 
 use campana_config::default_text;
@@ -22,6 +25,7 @@ campana_tests::on_both! {
     the_default_file_is_loaded_and_reloaded,
     an_empty_extensions_file_is_refused_everywhere,
     a_deleted_token_file_revokes_only_its_token,
+    a_token_file_that_stays_empty_revokes_its_token,
     the_samples_of_the_demo_reach_no_real_receiver,
     others_have_no_access_to_the_data_directory,
     authentication_keeps_the_gossip_port_closed,
@@ -115,6 +119,33 @@ fn a_deleted_token_file_revokes_only_its_token(executable: &Path) {
     wait("the token is back", || status(&ann) == 200);
 }
 
+fn a_token_file_that_stays_empty_revokes_its_token(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let [ann, bob] = ["a", "b"].map(|letter| letter.repeat(32));
+    write(&directory, "ann", &ann);
+    write(&directory, "bob", &bob);
+    let rules = "access: {grants: [{users: ['*'], may: [admin]}],
+        tokens: [{user: ann, token_file: ann}, {user: bob, token_file: bob}]}";
+    write(&directory, "more.yml", rules);
+    let server =
+        Launcher::new(executable, &directory).config(MAIN).flags([EXTENSIONS_FLAG]).start();
+    let status = |token: &str| get_with_token(&server, "/api/v2/alerts", token).status;
+    // No request has come since this file became empty.
+    let file = fs::File::create(directory.path().join("ann")).expect("writable");
+    file.set_modified(SystemTime::now() - Duration::from_secs(60)).expect("it is ours");
+    let emptied_at = Instant::now();
+    write(&directory, "bob", "\n");
+    wait("the first token is revoked", || status(&ann) == 401);
+    let is_logged =
+        |text| server.log().iter().any(|line| line.contains(text) && line.contains("ann must"));
+    assert!(!is_logged("keeping its previous token"), "the first check revokes it");
+    wait("the second token is revoked", || status(&bob) == 401);
+    assert!(emptied_at.elapsed() >= Duration::from_secs(19), "the file may be being written");
+    server.wait_lines(&["is empty, so its token is revoked", "bob"]);
+    write(&directory, "bob", &bob);
+    wait("the token is back", || status(&bob) == 200);
+}
+
 fn the_samples_of_the_demo_reach_no_real_receiver(executable: &Path) {
     let (directory, sink) = (campana_tests::tempdir(), Sink::open().expect("a port"));
     let launcher = Launcher::new(executable, &directory).flags(["--dispatch.warm-up=0s"]);
@@ -192,6 +223,7 @@ fn authentication_keeps_the_gossip_port_closed(executable: &Path) {
         assert!(status(&server).contains("disabled"), "{flag}");
         server.wait_lines(&["Clustering is off", "--cluster.listen-address=0.0.0.0:9094"]);
         assert_eq!(server.stop(), Ok(0));
-        assert!(!status(&launcher.gossip().start()).contains("disabled"), "{flag}");
+        let member = launcher.gossip().flags(["--cluster.trusted-network"]);
+        assert!(!status(&member.start()).contains("disabled"), "{flag}");
     }
 }

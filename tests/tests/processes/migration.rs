@@ -1,5 +1,7 @@
 //! Migration from Alertmanager's data directory, and back.
 
+mod second;
+
 use std::{
     collections::BTreeSet,
     fs,
@@ -10,6 +12,7 @@ use std::{
 };
 
 use campana_core::time::{Stamp, Timestamp, rfc3339};
+use campana_storage::persist::{self, Saved};
 use campana_tests::{
     cluster::free_address,
     drivers::{Launcher, Output, Program, built_program, tool},
@@ -98,7 +101,7 @@ fn forgetful(executable: &Path, directory: &Path, name: &str) -> Launcher {
 }
 
 #[test]
-fn a_start_merges_only_later_changes_and_keeps_them_through_a_crash() {
+fn a_start_merges_no_forgotten_silence_and_keeps_the_others_through_a_crash() {
     let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
     let (directory, file) = (directory.path(), directory.path().join("data/silences"));
     let [own, other] = ["data", "other"].map(|name| forgetful(&campana, directory, name));
@@ -138,27 +141,63 @@ fn a_start_merges_only_later_changes_and_keeps_them_through_a_crash() {
     assert_eq!(ids, BTreeSet::from([kept, new].map(|id| format!("{id:?}"))));
 }
 
-#[test]
-fn the_files_of_an_alertmanager_that_runs_in_the_same_directory_are_left_alone() {
-    let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
-    let directory = directory.path();
-    let [own, other] = ["data", "other"].map(|name| plain(&campana, directory, name));
-    // Another server and its export stand in for Alertmanager.
-    let mut alertmanager = other.start();
-    add_silence(&alertmanager);
-    assert_eq!(alertmanager.stop(), Ok(0));
-    fs::create_dir(directory.join("data")).expect("it is new");
-    fs::write(directory.join("data/silences"), "").expect("writable");
-    let mut server = own.start();
-    let export = ["--storage.path=other", "--storage.export=exported"];
-    Output::of(Command::new(&campana).current_dir(directory).args(export)).success();
-    let [exported, file] = ["exported/silences", "data/silences"].map(|name| directory.join(name));
-    let theirs = fs::read(&exported).expect("exported");
-    fs::rename(exported, &file).expect("both are in one directory");
-    add_silence(&server);
+campana_tests::on_both! {
+    a_file_that_another_process_writes_is_merged_and_stays_current,
+    a_change_of_silences_reaches_the_file_without_a_checkpoint,
+}
+
+fn has_silence(file: &Path, id: &str) -> bool {
+    fs::read(file).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(id))
+}
+
+fn a_file_that_another_process_writes_is_merged_and_stays_current(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let (directory, file) = (directory.path(), directory.path().join("data/silences"));
+    // Another server and its export stand in for an Alertmanager that shuts down late. Its
+    // silences are older than campana's state.
+    let theirs = ["first", "second"].map(|name| {
+        let mut other = plain(executable, directory, name).start();
+        let id = add_silence(&other);
+        assert_eq!(other.stop(), Ok(0));
+        (id, [format!("--storage.path={name}"), "--storage.export=data".into()])
+    });
+    let [(created, create), (replaced, replace)] = theirs;
+    let write = |flags| Output::of(Command::new(executable).current_dir(directory).args(flags));
+    let launcher = plain(executable, directory, "data");
+    assert_eq!(launcher.start().stop(), Ok(0));
+    let mut server = launcher.start();
+    write(create).success();
+    let own = add_silence(&server);
+    wait("the updates continue", || has_silence(&file, &own) && has_silence(&file, &created));
+    assert_eq!(silences(&server).len(), 2);
+
+    write(replace).success();
     assert_eq!(server.stop(), Ok(0));
-    assert_eq!(fs::read(file).expect("it stays"), theirs);
-    server.wait_lines(&["level=ERROR", "give each running server its own --storage.path"]);
+    assert!([&own, &created, &replaced].iter().all(|id| has_silence(&file, id)));
+    assert!(!server.log().join("\n").contains("level=ERROR"), "{:#?}", server.log());
+    fs::remove_file(&file).expect("it exists");
+    assert_eq!(silences(&launcher.start()).len(), 3, "the last checkpoint has all");
+}
+
+fn a_change_of_silences_reaches_the_file_without_a_checkpoint(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let [file, nflog] = ["silences", "nflog"].map(|name| directory.path().join("data").join(name));
+    fs::create_dir(directory.path().join("data")).expect("it is new");
+    fs::write(&file, "").expect("writable");
+    let server = plain(executable, directory.path(), "data").start();
+    wait("the start has written both files", || nflog.exists());
+    let id = add_silence(&server);
+    wait("the file has the silence", || has_silence(&file, &id));
+    let active = fs::read(&file).expect("it is replaced atomically");
+    expire(&server, &id);
+    wait("the file has its end", || fs::read(&file).is_ok_and(|bytes| bytes != active));
+}
+
+/// Makes the `nflog` of a data directory look as if Alertmanager had written it.
+fn remove_seal(data: &Path) {
+    let [_, (.., seal)] = persist::export(&Saved::default(), Duration::ZERO);
+    let bytes = fs::read(data.join("nflog")).expect("exported");
+    fs::write(data.join("nflog"), bytes.strip_suffix(&*seal).expect("sealed")).expect("writable");
 }
 
 #[test]
@@ -238,6 +277,7 @@ fn roll_back_until_source_resolves(
     assert_eq!(server.stop(), Ok(0));
     let export = ["--storage.path=other", "--storage.export=data"];
     Output::of(Command::new(&campana).current_dir(directory).args(export)).success();
+    remove_seal(&directory.join("data"));
     launcher("data")
 }
 
@@ -272,7 +312,7 @@ fn the_expired_targets_of_a_source_that_ended_during_a_rollback_are_not_notified
 }
 
 #[test]
-fn an_alert_that_is_pending_at_a_rollback_is_delivered_after_the_second_migration() {
+fn a_pending_alert_whose_end_alertmanager_shows_is_neither_sent_nor_abandoned() {
     let directory = campana_tests::tempdir();
     let [hook, pager] = [(); 2].map(|()| Sink::open().expect("a free port"));
     let config = format!(
@@ -291,9 +331,14 @@ fn an_alert_that_is_pending_at_a_rollback_is_delivered_after_the_second_migratio
     pager.behave(Behaviour::Responds(200));
     let refused = pager.count();
 
-    let server = launcher.start();
-    assert_eq!(alert_names(&server), ["Source"]);
+    let mut server = launcher.start();
+    assert!(alert_names(&server).is_empty());
+    post_until(&server, "Later", SystemTime::now() + Duration::from_hours(2));
     wait_count(&pager, refused + 1);
+    assert_eq!(server.stop(), Ok(0));
+    let last = pager.received().pop().expect("counted");
+    assert!(!String::from_utf8_lossy(&last.body).contains("Source"));
+    assert!(!server.log().join("\n").contains("abandoned"), "{:#?}", server.log());
 }
 
 #[test]

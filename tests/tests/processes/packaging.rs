@@ -105,7 +105,8 @@ fn the_reload_script_fails_unless_the_server_can_load_its_files() {
     let flags =
         ["--config.file=main.yml", "--config.extensions-file=more.yml", "--config.expand-env"];
     let launcher = Launcher::new(&built_program("campana"), &directory);
-    let server = launcher.flags(flags).env("OLD_URL", url).start();
+    let launcher = launcher.flags(flags).gossip().flags(["--cluster.trusted-network"]);
+    let server = launcher.env("OLD_URL", url).start();
     let client = built_program("campanactl");
     let path = format!("{}:/usr/bin:/bin", client.parent().expect("a directory").display());
     let reload = || {
@@ -125,7 +126,8 @@ fn the_reload_script_fails_unless_the_server_can_load_its_files() {
     // The check fails for this, but the server only warns.
     write("more.yml", "receivers: [{name: a, on_failure: {receiver: b}}, {name: b}]");
     assert!(reload().success().contains("fallback notifies nobody"));
-    write("more.yml", extensions);
+    // The check passes for these only if it knows that the network is trusted.
+    write("more.yml", "access: {anonymous: [admin]}");
     reload().success();
     assert!(server.wait_log("Reload requested", Duration::from_secs(30)), "{:#?}", server.log());
 }

@@ -159,13 +159,22 @@ events! {
         => Warn, part.as_str(), "Dropped an incomplete record at the end of a file";
     /// A corrupt file was kept under another name, and any readable records were recovered.
     FileSetAside { file: String, kept_as as "keptAs": String, err: String }
-        => Warn, "journal", "Renamed a corrupt file; its unreadable records are lost, and a checkpoint is lost whole";
+        => Warn, "journal", "Renamed a corrupt file";
+    /// A repair has replaced the checkpoint with its spare.
+    SpareRestored { file: String }
+        => Warn, "journal", "Restored the state from the previous checkpoint and the journal since";
+    /// As `SpareRestored`, but the journal was off or had failed.
+    SpareIncomplete { file: String, until: Timestamp } => Warn, "journal", "Restored the state \
+        from the previous checkpoint; later changes bypassed the journal and may be lost";
+    /// A repair has found no usable spare.
+    CheckpointLost {} => Warn, "journal", "The checkpoint is lost, and there is no usable previous \
+        one; only the changes in the journal are restored";
     /// Alertmanager's state was imported, or its changes since campana last ran.
     Imported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Imported Alertmanager state";
-    /// Stored alerts were dropped at a start after a rollback, because they count as ended.
-    ImportEndedAlerts { count: u64 } => Warn, "nflog", "Dropped stored alerts that Alertmanager's \
-        last notifications did not list as firing; post them again if they still fire";
+    /// Stored alerts were forgotten at a start after a rollback.
+    ImportEndedAlerts { count: u64 } => Warn, "nflog", "Dropped stored alerts that have ended \
+        under Alertmanager, or may have; post them again if they still fire";
     /// One of Alertmanager's files is damaged or unreadable, and campana has a state of its own.
     ImportIncomplete { part: Part, err: String }
         => Warn, part.as_str(), "Reading Alertmanager's file failed; its changes may be missing";
@@ -195,6 +204,12 @@ events! {
     /// History files were removed to keep room for the next checkpoint.
     HistoryDeleted { bytes: u64, free: u64 }
         => Warn, "history", "Deleted the oldest history because the disk is nearly full";
+    /// The checkpoint was replaced without leaving a spare.
+    SpareNotKept { err: String }
+        => Warn, "storage", "Keeping the previous checkpoint failed; it needs a file system with hard links";
+    /// The spare was removed to keep room for the next checkpoint.
+    SpareDeleted { file: String }
+        => Warn, "storage", "Deleted the previous checkpoint because the disk is nearly full or failing";
     /// The end of a journal file was cut off to make room for the checkpoint that replaces it.
     JournalTruncated { file: String, bytes: u64 }
         => Warn, "storage", "The journal has filled the disk; truncating it to write a checkpoint";
@@ -361,6 +376,10 @@ events! {
     GossipClosed {} => Info, "cluster", "Clustering is off, because the server requires \
         authentication and has no --cluster.* flag. If it is a member of a cluster, set \
         --cluster.listen-address=0.0.0.0:9094";
+    /// The web port requires authentication, and the gossip port does not.
+    GossipUnprotected {} => Warn, "cluster", "Any host that reaches the gossip port can read and \
+        create silences without authentication; verify clients with --cluster.tls-config, or set \
+        --cluster.trusted-network if the network is protected";
     /// Notifications wait for gossip to settle.
     SettleWaiting { interval: Duration } => Info, "cluster", "Waiting for gossip to settle...";
     /// Gossip has settled.
@@ -445,6 +464,8 @@ events! {
     TokenRotated {} => Info, "access", "Loaded a changed token file";
     /// A token file was deleted.
     TokenRevoked { file: String } => Warn, "access", "A token file is gone, so its token is revoked";
+    /// A token file has stayed empty.
+    TokenEmptied { file: String } => Warn, "access", "A token file is empty, so its token is revoked";
     /// A token file changed, and its new content cannot be used.
     TokenReloadFailed { err: String }
         => Error, "access", "Unable to use a changed token file, keeping its previous token";

@@ -57,17 +57,9 @@ pub struct Grant {
 }
 
 impl Rules {
-    /// Returns the ways in which the rules can be bypassed. `is_gossip_open` is whether
-    /// the server accepts gossip without TLS.
-    pub fn warnings(&self, is_gossip_open: bool) -> Vec<String> {
+    /// Returns the ways in which the rules can be bypassed.
+    pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
-        if is_gossip_open {
-            warnings.push(String::from(
-                "gossip has no TLS, so any host that reaches the cluster port can bypass the \
-                 access rules; set --cluster.tls-config with client verification, or disable \
-                 clustering with --cluster.listen-address=",
-            ));
-        }
         if self.proxy.as_ref().is_some_and(|proxy| Range::cover_a_family(&proxy.from)) {
             warnings.push(String::from(
                 "access.proxy.from covers every address, so any client can claim any identity; \

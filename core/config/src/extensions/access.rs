@@ -414,7 +414,7 @@ mod tests {
         ] {
             let section =
                 format!("{{anonymous: [post], proxy: {{user_header: U, from: [{from}]}}}}");
-            let warnings = load(&section).expect("valid").warnings(false);
+            let warnings = load(&section).expect("valid").warnings();
             assert_eq!(warnings.len(), usize::from(is_all), "{from}: {warnings:?}");
         }
     }
@@ -422,9 +422,8 @@ mod tests {
     #[test]
     fn an_anonymous_permission_that_defeats_a_scope_is_reported() {
         let grants = "grants: [{users: [a], may: [silence], scope: {a: [b]}}]";
-        let warnings = |list| {
-            load(&format!("{{anonymous: [{list}], {grants}}}")).expect("valid").warnings(false)
-        };
+        let warnings =
+            |list| load(&format!("{{anonymous: [{list}], {grants}}}")).expect("valid").warnings();
         assert!(warnings("post, acknowledge").is_empty());
         assert!(warnings("post, silence")[0].contains("its scopes have no effect"));
     }

@@ -118,6 +118,9 @@ macro_rules! table {
             /// Whether the command line has any `--cluster.*` flag.
             #[doc(hidden)]
             pub has_cluster_flags: bool,
+            /// Whether the file of `--cluster.tls-config` admits only verified clients.
+            #[doc(hidden)]
+            pub verifies_gossip_clients: bool,
         }
 
         impl Settings {
@@ -133,6 +136,7 @@ macro_rules! table {
                     capabilities: Vec::new(),
                     wants_muted_in_nflog: false,
                     has_cluster_flags: false,
+                    verifies_gossip_clients: false,
                 }
             }
 
@@ -226,7 +230,8 @@ table! {
         "false",
         set!(storage_repair, Value::switch),
         Unrecorded,
-        "Move damaged data files aside and start with the data that is readable.",
+        "Move damaged data files aside, and start with the previous checkpoint or the readable \
+         records.",
     ),
     @storage_export: Option<String> = flag(
         "storage.export",
@@ -601,6 +606,15 @@ table! {
         "File with the TLS settings of gossip.",
     )
     .of("FILE"),
+    @cluster_trusted_network: bool = flag(
+        "cluster.trusted-network",
+        Switch,
+        "false",
+        set!(cluster_trusted_network, Value::switch),
+        Unrecorded,
+        "State that only members can reach the gossip port. With access rules, a cluster needs \
+         this or a --cluster.tls-config that verifies clients.",
+    ),
     flag(
         "cluster.allow-insecure-public-advertise-address-discovery",
         Switch,

@@ -28,6 +28,9 @@ pub enum Capability {
     /// It takes the log events that name the receiver and the reason of a failed notification,
     /// instead of `NotifyAttemptFailed` and `NotifyFailed`.
     FailureDetails,
+    /// It has the files of a host. It keeps the previous checkpoint as a spare, updates
+    /// Alertmanager's files, and checks the secret files of receivers.
+    HostFiles,
 }
 
 /// Which optional labels are on (features `*-in-metrics`).
@@ -170,6 +173,20 @@ impl Settings {
     /// was given.
     pub const fn is_clustered_by_default(&self) -> bool {
         !self.has_cluster_flags && self.cluster.listen_address.is_some()
+    }
+
+    /// Declares whether the runtime admits only peers with a verified certificate.
+    #[must_use]
+    pub fn with_verified_gossip(self, verifies_gossip_clients: bool) -> Self {
+        Self { verifies_gossip_clients, ..self }
+    }
+
+    /// Returns whether any host may gossip with the server, and nobody has stated that the network
+    /// prevents that.
+    pub const fn is_gossip_unprotected(&self) -> bool {
+        self.cluster.listen_address.is_some()
+            && !self.verifies_gossip_clients
+            && !self.cluster_trusted_network
     }
 
     /// Turns clustering off.

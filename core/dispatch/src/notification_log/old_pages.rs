@@ -118,6 +118,11 @@ pub(crate) fn page_id(group_key: &str, hash: u64) -> u64 {
 }
 
 impl OldPage {
+    /// Returns the page of a stored record, without its texts, if the record is that of a page.
+    pub(super) fn of_record(key: &Key, entry: &Entry) -> Option<Self> {
+        record::id(key).and_then(|_| record::decode(key, entry)).map(|(page, _)| page)
+    }
+
     /// Returns its ID. That of a sent page differs, so that a later firing does not replace it.
     pub(crate) fn id(&self) -> u64 {
         let id = page_id(&self.key.group_key, self.copy.hash);

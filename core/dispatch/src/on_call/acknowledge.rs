@@ -1,6 +1,6 @@
 //! Creates and expires acknowledgements.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::sync::Arc;
 use core::time::Duration;
 
 use campana_base::time::Timestamp;
@@ -48,15 +48,6 @@ pub(crate) fn store<'a>(
     let new = draft.accept(now, &config.extensions().acknowledgements, alerts, id)?;
     records.write_acknowledgement(now, &new, config.extensions().steps.longest);
     Ok(new)
-}
-
-/// Ends all acknowledgements for some alerts, whose hashes are ascending.
-pub fn expire_for(now: Timestamp, alerts: &[u64], records: &mut OnCallStore) {
-    let all = records.acknowledgements().iter();
-    let covering = all.filter(|candidate| candidate.alerts.iter().any(|hash| has(alerts, *hash)));
-    for id in Vec::from_iter(covering.map(|acknowledgement| acknowledgement.id.clone())) {
-        expire(now, &id, Some(alerts), records).expect("just listed");
-    }
 }
 
 /// Ends an acknowledgement, for all its alerts or `only` for some. Returns it, unless it had

@@ -25,7 +25,7 @@ use campana_model::alert::{
     Alert, Entry, Restored, Store,
     firing::{self, End, LastPost, RESENT_VALIDITY_MAX, Update},
 };
-use campana_storage::persist::{GroupMark, GroupState, LastRun, OwnEnd, RunLength};
+use campana_storage::persist::{GroupMark, GroupState, LastRollback, LastRun, OwnEnd, RunLength};
 
 use super::{
     expiries::{Expiries, second_after},
@@ -64,6 +64,8 @@ pub struct Downtime {
     started_at: Timestamp,
     warm_up_ends: Instant,
     runs: Runs,
+    /// `None` in a runtime that does not know Alertmanager's files.
+    last_rollback: Option<LastRollback>,
     /// The last time in which the process did not run: it ends at the start, or after a pause.
     period: Range<Timestamp>,
     /// When the shutdown began.
@@ -150,6 +152,7 @@ impl Downtime {
             started_at: now.wall,
             warm_up_ends: now.instant + warm_up,
             runs: Runs::new(now),
+            last_rollback: None,
             period: now.wall..now.wall,
             stopping_at: None,
             awaits_posts_until: now.instant + warm_up,
@@ -233,7 +236,21 @@ impl Downtime {
 
     /// Returns that record and those of the last runs, for a checkpoint.
     pub fn marks(&self, now: Now) -> impl Iterator<Item = (GroupMark, GroupState)> {
-        [self.mark(now.wall).into_pair()].into_iter().chain(self.runs.records(now.instant))
+        let marks = [self.mark(now.wall).into_pair()].into_iter();
+        marks
+            .chain(self.runs.records(now.instant))
+            .chain(self.last_rollback.map(LastRollback::encode))
+    }
+
+    /// Returns the last time in which Alertmanager has run in campana's place. It may be empty.
+    pub fn last_rollback(&self) -> Range<Timestamp> {
+        let LastRollback { left_at, returned_at } =
+            self.last_rollback.unwrap_or(LastRollback::NONE);
+        left_at..returned_at
+    }
+
+    pub(super) const fn restore_rollback(&mut self, rollback: Option<LastRollback>) {
+        self.last_rollback = rollback;
     }
 
     /// Returns the earlier runs that shorten the waits of this one.

@@ -122,6 +122,11 @@ pub fn encode_stored(
     record
 }
 
+/// Removes the pending notification from a record that another process has stored or passed on.
+pub fn remove_pending(record: &mut Entry) {
+    record.receiver_data.remove(PENDING);
+}
+
 /// Splits a stored record into its entry and its pending notification. An attempt that was in
 /// flight leaves its alerts unconfirmed.
 pub fn decode_stored(mut record: Entry, has_peers: bool) -> (Option<Notified>, Option<Pending>) {

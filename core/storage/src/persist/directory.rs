@@ -4,7 +4,7 @@ use alloc::{string::String, vec::Vec};
 
 use campana_base::event::Event;
 
-use super::Saved;
+use super::{CHECKPOINT_FILE, Saved, Spare, encode, journal::file_name};
 
 /// A file of the data directory, with its full content.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,4 +40,20 @@ pub struct Recovery {
     pub events: Vec<Event>,
     /// The operations on the data directory.
     pub steps: Vec<Step>,
+}
+
+impl Recovery {
+    /// Adds the steps that replace the stored state with the recovered one. Call it after a change
+    /// that no journal has.
+    pub fn rewrite(&mut self) {
+        let saved = &mut self.saved;
+        // The state is saved before any of its source files is removed.
+        let bytes = encode(saved);
+        self.steps.push(Step::Write(DataFile { name: CHECKPOINT_FILE.into(), bytes }));
+        let spare = saved.spare.take().into_iter().flat_map(Spare::files);
+        let covered = (saved.oldest..saved.journal).map(file_name);
+        self.steps.extend(spare.chain(covered).map(Step::Remove));
+        saved.oldest = saved.journal;
+        saved.is_checkpoint_due = true;
+    }
 }

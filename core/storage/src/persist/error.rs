@@ -19,17 +19,33 @@ pub(super) enum RecoveryError {
          copy of the data directory from before the upgrade"
     )]
     NewerFormat { file: String, version: u32 },
-    #[error(
-        "{file}: {corruption}. A crash of campana cannot cause this corruption. Restore the file \
-         from a backup, or start once with --storage.repair to rename it and recover the readable \
-         records. A corrupt checkpoint is lost whole"
-    )]
-    Corrupt { file: String, corruption: Corruption },
+    #[error("{file}: {corruption}. A crash of campana cannot cause this corruption. {remedy}")]
+    Corrupt { file: String, corruption: Corruption, remedy: Remedy },
     #[error(
         "{file}: importing Alertmanager's file failed: {error} (readable records: {entries}). Move \
          the file away, or start once with --storage.repair to import the readable records"
     )]
     Import { file: String, error: ImportError, entries: usize },
+}
+
+/// What `--storage.repair` can do about a corrupt file.
+#[derive(Debug, Error)]
+pub(super) enum Remedy {
+    #[error(
+        "Restore the file from a backup, or start once with --storage.repair to rename it and \
+         recover the readable records"
+    )]
+    ReadableRecords,
+    #[error(
+        "Start once with --storage.repair to restore the state from the previous checkpoint, {0}, \
+         and the journal since"
+    )]
+    Spare(String),
+    #[error(
+        "There is no usable previous checkpoint. Restore a backup, or start once with \
+         --storage.repair, which keeps only the changes since the corrupt checkpoint"
+    )]
+    LaterChanges,
 }
 
 /// Damage to a file that a crash cannot cause.

@@ -2,15 +2,21 @@
 //!
 //! They are imported on the first start in a directory that has them, and [merged](super::merge) at
 //! later ones. [`export`] writes them for a migration back to Alertmanager.
+//!
+//! An exported `nflog` ends with a *seal*: an entry that has long expired. Alertmanager removes
+//! expired entries before it writes the file, so the content itself says who wrote it last.
 
 use alloc::{format, vec::Vec};
 use core::time::Duration;
 
-use campana_base::event::{Event, Part};
-use campana_model::{alert::Alert, digest_key::OLD_PAGE_RECORD_PREFIX, mesh, nflog, silence};
+use campana_base::{
+    event::{Event, Part},
+    time::Timestamp,
+};
+use campana_model::{digest_key::OLD_PAGE_RECORD_PREFIX, mesh, nflog, silence};
 
 use super::{
-    CHECKPOINT_FILE, HEADER, Saved,
+    CHECKPOINT_FILE, Saved,
     directory::{DataFile, Recovery, Step},
     encode,
     error::{ImportError, RecoveryError},
@@ -20,6 +26,9 @@ use super::{
 pub const SILENCES: &str = "silences";
 /// Alertmanager's file of the notification log.
 pub const NFLOG: &str = "nflog";
+
+/// The group key of the seal.
+const SEAL: &str = "campana/seal";
 
 /// Returns whether a file is one of Alertmanager's.
 pub(super) fn is_alertmanager_file(name: &str) -> bool {
@@ -62,6 +71,7 @@ pub(super) fn import(files: &[DataFile], repair: bool) -> Result<Recovery, Recov
     let mut steps = Vec::new();
     if !files.is_empty() {
         // From now on, only later changes of the files count.
+        saved.is_checkpoint_due = true;
         let bytes = encode(&saved);
         steps.push(Step::Write(DataFile { name: CHECKPOINT_FILE.into(), bytes }));
     }
@@ -74,38 +84,57 @@ pub type Exported = (Part, &'static str, u64, Vec<u8>);
 /// Encodes the state as Alertmanager's files. Alertmanager has no file for alerts. `retention` is
 /// how long an expired silence is kept.
 pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
-    let mut silences = Vec::new();
-    let mut entries = Vec::new();
-    for silence in &saved.silences {
-        let expires_at = silence.ends_at + retention;
-        silence::wire::to_wire(silence, expires_at).encode(&mut silences);
+    let silences = export_silences(&saved.silences, retention);
+    let (count, mut entries) = export_entries(saved);
+    entries.extend(seal());
+    [
+        (Part::Silences, SILENCES, saved.silences.len() as u64, silences),
+        (Part::Nflog, NFLOG, count, entries),
+    ]
+}
+
+/// Encodes Alertmanager's file of silences.
+pub fn export_silences<'a>(
+    silences: impl IntoIterator<Item = &'a silence::Silence>,
+    retention: Duration,
+) -> Vec<u8> {
+    // Sorted, so that the same silences give the same bytes.
+    let mut silences = Vec::from_iter(silences);
+    silences.sort_by_key(|silence| &silence.id);
+    let mut bytes = Vec::new();
+    for silence in silences {
+        silence::wire::to_wire(silence, silence.ends_at + retention).encode(&mut bytes);
     }
+    bytes
+}
+
+/// Returns the number and the encoding of the entries of `nflog`, without the seal.
+pub(super) fn export_entries(saved: &Saved) -> (u64, Vec<u8>) {
     // Alertmanager would gossip the records of old pages and of the configuration, which are local.
     let is_shared = |key: &nflog::Key| {
         !key.group_key.starts_with(OLD_PAGE_RECORD_PREFIX) && !nflog::codec::is_configuration(key)
     };
     let shared = saved.nflog.iter().filter(|(key, _)| is_shared(key));
+    let mut bytes = Vec::new();
     for (key, entry) in shared.clone() {
-        nflog::wire::to_wire(key, entry).encode(&mut entries);
+        nflog::wire::to_wire(key, entry).encode(&mut bytes);
     }
-    [
-        (Part::Silences, SILENCES, saved.silences.len() as u64, silences),
-        (Part::Nflog, NFLOG, shared.count() as u64, entries),
-    ]
+    (shared.count() as u64, bytes)
 }
 
-/// As [`export`], for the state in a checkpoint that this version has just encoded.
-pub fn export_checkpoint(checkpoint: &[u8], retention: Duration) -> [Exported; 2] {
-    let decode = || -> Result<Saved, postcard::DeserializerError<_, _>> {
-        // The alerts come first and are most of the state, so they are not kept in memory.
-        let (alerts, mut rest) = postcard::take_from_bytes::<usize>(&checkpoint[HEADER..])?;
-        for _ in 0..alerts {
-            (_, rest) = postcard::take_from_bytes::<Alert>(rest)?;
-        }
-        let (silences, nflog) = postcard::from_bytes(rest)?;
-        Ok(Saved { silences, nflog, ..Saved::default() })
-    };
-    export(&decode().expect("a checkpoint begins with the fields of `Saved`"), retention)
+fn seal() -> Vec<u8> {
+    // Alertmanager takes an expiry of zero for an error.
+    let long_ago = Timestamp::from_parts(1, 0);
+    let (key, entry) =
+        (nflog::codec::local_key(SEAL), nflog::Entry::of_nothing(long_ago, long_ago));
+    let mut bytes = Vec::new();
+    nflog::wire::to_wire(&key, &entry).encode(&mut bytes);
+    bytes
+}
+
+/// Returns whether campana or its export has written an `nflog`.
+pub(super) fn is_sealed(nflog: &[u8]) -> bool {
+    nflog.ends_with(&seal())
 }
 
 /// Decodes silences. Returns the valid ones, the errors of rejected ones, and the file's first
@@ -126,11 +155,14 @@ pub(super) fn silences(
     (good, refused, damage)
 }
 
+/// Decodes log entries. Returns them without the seal, and the file's first decoding error.
 pub(super) fn entries(bytes: &[u8]) -> (Vec<(nflog::Key, nflog::Entry)>, Option<ImportError>) {
-    collect(mesh::nflog_records(bytes).map(|record| {
+    let (mut entries, damage) = collect(mesh::nflog_records(bytes).map(|record| {
         let record = record.map_err(ImportError::Encoding)?;
         nflog::wire::from_wire(record).map_err(ImportError::Entry)
-    }))
+    }));
+    entries.retain(|(key, _)| *key.group_key != *SEAL);
+    (entries, damage)
 }
 
 /// Collects the successful items, and the first error.

@@ -9,7 +9,7 @@
 //! not wait for an fsync, a second append may [overtake](Journal::overtake) one that syncs.
 
 use alloc::{borrow::Cow, format, string::String, sync::Arc, vec::Vec};
-use core::time::Duration;
+use core::{ops::Range, time::Duration};
 
 use campana_base::{
     id::{AlertId, AppendId, Counter},
@@ -450,6 +450,18 @@ impl Journal {
         gives_up
     }
 
+    /// Makes the next checkpoint cover at least one file, even if nothing was written to it.
+    pub const fn skip_unwritten_file(&mut self) {
+        if self.offset == 0 && self.generation == self.oldest {
+            self.generation += 1;
+        }
+    }
+
+    /// Returns the numbers of the files that a checkpoint covers, given the first that it does not.
+    pub const fn covered(&self, covered_to: u64) -> Range<u64> {
+        self.oldest..covered_to
+    }
+
     /// Starts a new file for the changes after a checkpoint's snapshot, and returns its number.
     pub fn begin_checkpoint(&mut self) -> u64 {
         if self.offset > 0 {
@@ -502,7 +514,7 @@ impl Journal {
             }
         }
         self.unsynced = self.unsynced.filter(|(generation, _)| *generation >= covered_to);
-        let old = self.oldest..covered_to;
+        let old = self.covered(covered_to);
         self.oldest = covered_to;
         (old.map(file_name).collect(), recovered)
     }

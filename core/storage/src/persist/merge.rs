@@ -1,6 +1,5 @@
-//! A start after a rollback: merges the changes that Alertmanager has made since campana last ran.
-//!
-//! Older entries of its files are ignored, because campana may have expired and forgotten them.
+//! Merges what another process has written to Alertmanager's files, at a start or while a server
+//! runs, and finds out at a start whether Alertmanager has run in campana's place.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -11,58 +10,152 @@ use core::time::Duration;
 
 use campana_base::{
     event::{Event, Part},
-    id::AlertId,
     time::Timestamp,
 };
 use campana_model::{
-    alert::Alert,
-    inhibit::{Inhibitor, Rule, Scratch},
-    nflog::{Entry, Key, codec},
+    nflog::{Entry, Key, Notified, codec, hashes::has},
+    silence::Silence,
 };
 
 use super::{
-    CHECKPOINT_FILE, DataFile, Recovery, Saved, Step, encode,
+    LastRollback, Recovery, Saved,
     error::ImportError,
     import::{self, NFLOG, SILENCES},
-    journal::file_name,
 };
+
+/// How much newer than the state an `nflog` without a seal has to be, so that it is not the one
+/// which 0.7.0 wrote right after its checkpoint.
+const OWN_WRITE_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// Alertmanager's files in a data directory that also has campana's state.
 #[derive(Debug)]
 pub struct AlertmanagerFiles {
-    /// The content of `silences`; empty if there is no such file.
-    pub silences: Vec<u8>,
-    /// The content of `nflog`; empty if there is no such file.
-    pub nflog: Vec<u8>,
-    /// When `silences` was modified, if campana has been keeping it up to date.
-    pub maintained_silences_modified: Option<Timestamp>,
-    /// When campana's own files were modified. A copy changes that time, so the time that the
-    /// state itself records takes precedence.
+    /// The content of `silences`, if there is such a file.
+    pub silences: Option<Vec<u8>>,
+    /// The content of `nflog`, if there is such a file.
+    pub nflog: Option<Vec<u8>>,
+    /// Whether campana has been keeping `silences` up to date.
+    pub is_maintained: bool,
+    /// When `nflog` was modified.
+    pub nflog_modified: Timestamp,
+    /// When campana's own files were modified. A copy changes both times, so they count only for
+    /// the data of releases that recorded nothing better.
     pub state_modified: Timestamp,
 }
 
+/// What the log entries say that Alertmanager has written since campana's last state. Alerts are
+/// given by their hashes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SecondMigration {
+    /// The time of that state.
+    pub left_at: Timestamp,
+    /// The alerts that an entry lists as firing.
+    pub firing: BTreeSet<u64>,
+    /// The alerts that an entry lists as resolved.
+    pub resolved: BTreeSet<u64>,
+    /// The alerts that an entry no longer lists, although campana's did so as firing.
+    pub omitted: BTreeSet<u64>,
+}
+
+/// The records of Alertmanager's files that a running server lacks.
+#[derive(Debug, Default)]
+pub struct News {
+    /// The silences.
+    pub silences: Vec<Silence>,
+    /// The log entries.
+    pub nflog: Vec<(Key, Entry)>,
+}
+
+impl News {
+    /// Adds what `theirs` has beyond `own`, which are two contents of the file `name`. Returns the
+    /// events to log.
+    pub fn add(
+        &mut self,
+        name: &str,
+        [own, theirs]: [&[u8]; 2],
+        now: Timestamp,
+        retention: Duration,
+    ) -> Vec<Event> {
+        if name == SILENCES {
+            let ((own, ..), (theirs, _, damage)) =
+                (import::silences(own), import::silences(theirs));
+            self.silences = newer_silences(&own, theirs, now - retention);
+            events(Part::Silences, name, self.silences.len(), damage).collect()
+        } else {
+            let ((own, _), (theirs, damage)) = (import::entries(own), import::entries(theirs));
+            self.nflog = newer_entries(&own, theirs, codec::NO_ENTRY);
+            self.nflog.retain(|(_, entry)| entry.expires_at >= now);
+            events(Part::Nflog, name, self.nflog.len(), damage).collect()
+        }
+    }
+
+    /// Returns the number of records.
+    pub const fn len(&self) -> usize {
+        self.silences.len() + self.nflog.len()
+    }
+
+    /// Returns whether the files have nothing new.
+    pub const fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+}
+
 impl Recovery {
-    /// Merges the entries that Alertmanager has updated after campana last wrote its state.
-    /// `retention` is how long an expired silence is kept.
-    pub fn merge(&mut self, files: &AlertmanagerFiles, retention: Duration) {
-        let written_at = match self.saved.earlier_runs().last {
+    /// Merges the files into the state. `retention` is how long an expired silence is kept. If
+    /// Alertmanager has run, `forget` removes the alerts that may have ended meanwhile.
+    pub fn merge(
+        &mut self,
+        files: &AlertmanagerFiles,
+        now: Timestamp,
+        retention: Duration,
+        forget: impl FnOnce(&mut Self, &SecondMigration),
+    ) {
+        let runs = self.saved.earlier_runs();
+        let written_at = match runs.last {
             Some(run) => run.until,
-            // The start has failed, as it does while Alertmanager still has the port. That writes
-            // its older changes later, and campana has forgotten nothing.
+            // A start of 0.7.0 has failed, as it does while Alertmanager still has the port. That
+            // writes its older changes later, and campana has forgotten nothing.
             None if self.is_only_imported() => Timestamp::EPOCH,
             None => files.state_modified,
         };
-        let changes = self.merge_silences(files, written_at, retention)
-            + self.merge_nflog(&files.nflog, written_at);
-        if changes == 0 {
-            return;
+        let left_at = last_change(&self.saved).max(written_at).min(now);
+        let nflog = files.nflog.as_deref();
+        let (theirs, damage) = import::entries(nflog.unwrap_or_default());
+        // Older entries are ignored, because campana may have expired and forgotten them.
+        let entries = newer_entries(&self.saved.nflog, theirs, written_at);
+        let unsealed = nflog.filter(|bytes| !import::is_sealed(bytes));
+        let is_not_from_0_7 = |bytes: &[u8]| {
+            let is_later = files.nflog_modified.since(files.state_modified) > OWN_WRITE_DELAY_MAX;
+            let differs = || {
+                let (_, own) = import::export_entries(&self.saved);
+                own != bytes
+            };
+            runs.rollback.is_some() || !entries.is_empty() || (is_later && differs())
+        };
+        // Alertmanager replaces its file atomically, so damage alone is no sign of it.
+        let has_run =
+            unsealed.is_some_and(is_not_from_0_7) && (damage.is_none() || !entries.is_empty());
+
+        // Alertmanager has had the time to forget a silence that was expired there.
+        let may_forget = has_run && files.is_maintained && now.since(left_at) >= retention;
+        // campana cannot have forgotten a silence that was updated after its last state.
+        let unknown_from = written_at.min(now - retention);
+        let silences = (files.silences.as_deref())
+            .map_or(0, |bytes| self.merge_silences(bytes, unknown_from, may_forget));
+        self.events.extend(events(Part::Nflog, NFLOG, entries.len(), damage));
+        self.saved.merged_after = (has_run || !entries.is_empty()).then_some(written_at);
+        let migration = SecondMigration { left_at, ..self.merge_entries(entries, retention) };
+        if has_run {
+            forget(self, &migration);
+            self.saved.groups.retain(|(mark, _)| *mark != LastRollback::MARK);
+            self.saved.groups.push(LastRollback { left_at, returned_at: now }.encode());
         }
-        // The journal of the new run makes the state newer than these entries, so save them first.
-        let bytes = encode(&self.saved);
-        self.steps.push(Step::Write(DataFile { name: CHECKPOINT_FILE.into(), bytes }));
-        let covered = self.saved.oldest..self.saved.journal;
-        self.steps.extend(covered.map(|generation| Step::Remove(file_name(generation))));
-        self.saved.oldest = self.saved.journal;
+        // The journal of the new run makes the state newer than the files, so save it first.
+        if silences > 0 || self.saved.merged_after.is_some() {
+            self.rewrite();
+        }
+        // The files follow a checkpoint, and the next start relies on the seal.
+        self.saved.is_checkpoint_due |= !nflog.is_some_and(import::is_sealed);
     }
 
     /// Returns whether no server has run with the state since it was imported.
@@ -70,141 +163,110 @@ impl Recovery {
         self.saved.journal == 1 && self.saved.alerts.is_empty() && self.saved.groups.is_empty()
     }
 
-    /// Returns the number of changed silences.
-    fn merge_silences(
-        &mut self,
-        files: &AlertmanagerFiles,
-        written_at: Timestamp,
-        retention: Duration,
-    ) -> usize {
-        let (theirs, _, damage) = import::silences(&files.silences);
+    /// Returns the number of changed silences. With `may_forget`, those that the file lacks are
+    /// removed.
+    fn merge_silences(&mut self, bytes: &[u8], unknown_from: Timestamp, may_forget: bool) -> usize {
+        let (theirs, _, damage) = import::silences(bytes);
         let own = &mut self.saved.silences;
         let count = own.len();
-        // Alertmanager has run for long enough to forget a silence that was expired there.
-        // A copy of the directory changes the times of all files alike.
-        let left_at = written_at.max(files.state_modified);
-        let may_forget = |modified: Timestamp| modified.since(left_at) >= retention;
-        if damage.is_none() && files.maintained_silences_modified.is_some_and(may_forget) {
+        if may_forget && damage.is_none() {
             let known = BTreeSet::from_iter(theirs.iter().map(|silence| &silence.id));
             own.retain(|silence| known.contains(&silence.id));
         }
-        let forgotten = count - own.len();
-        let merged = merge_newer(own, theirs, written_at, |silence| {
-            (silence.id.clone(), silence.updated_at)
-        });
-        self.report(Part::Silences, SILENCES, forgotten + merged, damage);
-        forgotten + merged
+        let newer = newer_silences(own, theirs, unknown_from);
+        let changes = count - own.len() + newer.len();
+        if !newer.is_empty() {
+            let all = own.drain(..).chain(newer).map(|silence| (silence.id.clone(), silence));
+            *own = BTreeMap::from_iter(all).into_values().collect();
+        }
+        self.events.extend(events(Part::Silences, SILENCES, changes, damage));
+        changes
     }
 
-    /// Returns the number of changed entries.
-    fn merge_nflog(&mut self, bytes: &[u8], written_at: Timestamp) -> usize {
-        let (theirs, damage) = import::entries(bytes);
-        let mut ended = ended_alerts(&self.saved.nflog, &theirs, written_at);
-        let merged = merge_newer(&mut self.saved.nflog, theirs, written_at, |(key, entry)| {
-            (key.clone(), entry.timestamp)
-        });
-        if merged > 0 {
-            // A receiver that neither program has reached is still due these.
-            for hash in pending_alerts(&self.saved.nflog) {
-                ended.remove(&hash);
+    /// Stores entries in the place of campana's own, and returns what they say about alerts.
+    fn merge_entries(&mut self, newer: Vec<(Key, Entry)>, retention: Duration) -> SecondMigration {
+        let mut migration = SecondMigration::default();
+        if newer.is_empty() {
+            return migration;
+        }
+        let mut all = BTreeMap::from_iter(self.saved.nflog.drain(..));
+        for (key, mut entry) in newer {
+            migration.firing.extend(&*entry.firing);
+            migration.resolved.extend(&*entry.resolved);
+            if let Some(own) = all.remove(&key) {
+                migration
+                    .omitted
+                    .extend(own.firing.iter().filter(|hash| !has(&entry.firing, **hash)));
+                entry = continue_record(own, entry, retention);
             }
-            // The stored copies still fire, and would be sent as new alerts.
-            let has_ended = |alert: &mut Alert| ended.contains(&alert.labels.nflog_hash());
-            let dropped = self.saved.alerts.extract_if(.., has_ended);
-            let fired = dropped.filter(|alert| !alert.is_resolved(written_at));
-            self.saved.dropped = fired.map(|alert| alert.labels).collect();
-            let count = self.saved.dropped.len() as u64;
-            if count > 0 {
-                self.events.push(Event::ImportEndedAlerts { count });
-            }
+            all.insert(key, entry);
         }
-        self.saved.merged_after = (merged > 0).then_some(written_at);
-        self.report(Part::Nflog, NFLOG, merged, damage);
-        merged
-    }
-
-    /// Logs the result. Damage does not prevent the start, because campana has a state of its own.
-    fn report(&mut self, part: Part, file: &str, changes: usize, damage: Option<ImportError>) {
-        if let Some(error) = damage {
-            self.events.push(Event::ImportIncomplete { part, err: format!("{file}: {error}") });
-        }
-        if changes > 0 {
-            self.events.push(Event::Imported { part, file: file.into(), entries: changes as u64 });
-        }
+        self.saved.nflog = all.into_iter().collect();
+        migration
     }
 }
 
-impl Saved {
-    /// Drops the expired alerts that were never due, and that a [dropped](Self::dropped) alert
-    /// inhibited. Without their source, they would count as undelivered, and be notified. Returns
-    /// whether there were any.
-    pub fn drop_inhibited(&mut self, now: Timestamp, rules: &[Rule]) -> bool {
-        if self.dropped.is_empty() {
-            return false;
-        }
-        let mut inhibitor = Inhibitor::new(rules.to_vec());
-        for (id, labels) in (0..).zip(&self.dropped) {
-            inhibitor.on_alert(AlertId(id), labels);
-        }
-        let (index, mut scratch) = (inhibitor.index(), Scratch::default());
-        let mut sources = index.query(|_| true, &mut scratch);
-        let mut due = pending_alerts(&self.nflog);
-        due.extend(self.nflog.iter().flat_map(|(_, entry)| &*entry.firing));
-        let targets = self.alerts.extract_if(.., |alert| {
-            alert.is_resolved(now)
-                && !due.contains(&alert.labels.nflog_hash())
-                && sources.inhibited_by(&alert.labels).is_some()
-        });
-        let count = self.dropped.len();
-        self.dropped.extend(targets.map(|alert| alert.labels));
-        self.dropped.len() > count
+/// Returns the record of a newer entry, with the pages that were pending under its key.
+fn continue_record(own: Entry, newer: Entry, retention: Duration) -> Entry {
+    let (own, pending) = codec::decode_stored(own, false);
+    let doubted = own.as_ref().map_or(&[][..], |own| &own.notes().unconfirmed);
+    if pending.is_none() && doubted.is_empty() {
+        return newer;
     }
+    // Alertmanager passes the receiver data on, even for the alerts that it has sent since.
+    let mut entry = Notified::decode(newer);
+    let (firing, resolved) = (entry.firing.clone(), entry.resolved.clone());
+    let is_settled = |hash| has(doubted, hash) && (has(&firing, hash) || has(&resolved, hash));
+    entry.notes_mut().unconfirmed.retain(|hash| !is_settled(*hash));
+    codec::encode_stored(Some(&entry), pending.as_ref(), retention)
 }
 
-/// Returns the hashes of the alerts that are pending for any receiver.
-fn pending_alerts(records: &[(Key, Entry)]) -> BTreeSet<u64> {
-    let mut hashes = BTreeSet::new();
-    for (_, record) in records {
-        let (_, pending) = codec::decode_stored(record.clone(), false);
-        hashes.extend(pending.iter().flat_map(|pending| &*pending.alerts));
-    }
-    hashes
+/// Returns the time of the newest record. After a crash, that can be later than the last run's end.
+fn last_change(saved: &Saved) -> Timestamp {
+    let alerts = saved.alerts.iter().map(|alert| alert.updated_at);
+    let silences = saved.silences.iter().map(|silence| silence.updated_at);
+    let entries = saved.nflog.iter().map(|(_, entry)| entry.timestamp);
+    alerts.chain(silences).chain(entries).max().unwrap_or_default()
 }
 
-/// Returns the hashes of the alerts that Alertmanager's entries from after a time show as ended.
-/// Each has been delivered to at least one receiver.
-fn ended_alerts(own: &[(Key, Entry)], theirs: &[(Key, Entry)], after: Timestamp) -> BTreeSet<u64> {
-    let newer = theirs.iter().filter(|(_, entry)| entry.timestamp > after);
-    let newer = BTreeMap::from_iter(newer.map(|(key, entry)| (key, entry)));
-    let replaced = own.iter().filter(|(key, _)| newer.contains_key(key));
-    let mut ended = BTreeSet::from_iter(replaced.flat_map(|(_, entry)| &*entry.firing).copied());
-    ended.extend(newer.values().flat_map(|entry| &*entry.resolved));
-    for hash in newer.values().flat_map(|entry| &*entry.firing) {
-        ended.remove(hash);
-    }
-    ended
-}
-
-/// Takes the items that were updated after a time and after their own version, and counts them.
-/// `version` returns the key of an item and when it was updated.
-fn merge_newer<T, K: Ord>(
-    own: &mut Vec<T>,
-    mut theirs: Vec<T>,
-    after: Timestamp,
-    version: impl Fn(&T) -> (K, Timestamp),
-) -> usize {
-    let own_times = BTreeMap::from_iter(own.iter().map(&version));
-    theirs.retain(|item| {
-        let (key, updated_at) = version(item);
-        updated_at > after && own_times.get(&key).is_none_or(|own_time| *own_time < updated_at)
+/// Returns the silences that are newer than their own version. An unknown one that was last updated
+/// before `unknown_from` may be one that campana has expired and forgotten.
+fn newer_silences(
+    own: &[Silence],
+    mut theirs: Vec<Silence>,
+    unknown_from: Timestamp,
+) -> Vec<Silence> {
+    let own_times = BTreeMap::from_iter(own.iter().map(|own| (&own.id, own.updated_at)));
+    theirs.retain(|silence| match own_times.get(&silence.id) {
+        Some(own_time) => *own_time < silence.updated_at,
+        None => silence.updated_at >= unknown_from,
     });
-    let count = theirs.len();
-    if count > 0 {
-        let keyed = own.drain(..).chain(theirs).map(|item| {
-            let (key, _) = version(&item);
-            (key, item)
-        });
-        *own = BTreeMap::from_iter(keyed).into_values().collect();
-    }
-    count
+    theirs
+}
+
+/// Returns the entries that were written after a time, and after their own version.
+fn newer_entries(
+    own: &[(Key, Entry)],
+    mut theirs: Vec<(Key, Entry)>,
+    after: Timestamp,
+) -> Vec<(Key, Entry)> {
+    let own_times = BTreeMap::from_iter(own.iter().map(|(key, own)| (key, own.timestamp)));
+    theirs.retain(|(key, entry)| {
+        entry.timestamp > own_times.get(key).map_or(after, |own_time| after.max(*own_time))
+    });
+    theirs.iter_mut().for_each(|(_, entry)| codec::remove_pending(entry));
+    theirs
+}
+
+/// Returns the events about a merge. Damage is no error, because campana has a state of its own.
+fn events(
+    part: Part,
+    file: &str,
+    changes: usize,
+    damage: Option<ImportError>,
+) -> impl Iterator<Item = Event> {
+    let damage =
+        damage.map(|error| Event::ImportIncomplete { part, err: format!("{file}: {error}") });
+    let imported = Event::Imported { part, file: file.into(), entries: changes as u64 };
+    damage.into_iter().chain((changes > 0).then_some(imported))
 }

@@ -4,7 +4,7 @@
 //! a crash are repaired automatically: a torn tail, and files that a newer checkpoint covers.
 //! Anything that a crash cannot cause is corruption, and is refused until the operator passes
 //! `--storage.repair`. Then the corrupt file is kept under another name, and the node starts with
-//! all readable records.
+//! all readable records. A [`Spare`] takes the place of a corrupt checkpoint.
 
 use alloc::{
     collections::BTreeMap,
@@ -17,12 +17,11 @@ use core::time::Duration;
 use campana_base::event::{Event, Part};
 
 use super::{
-    CHECKPOINT_FILE, Saved,
+    CHECKPOINT_FILE, Saved, Spare,
     block::{self, HEADER, Header, HeaderError},
     decode,
     directory::{DataFile, Recovery, Step},
-    encode,
-    error::{Corruption, RecoveryError},
+    error::{Corruption, RecoveryError, Remedy},
     garbage::Collection,
     import,
     journal::{file_name, generation_of},
@@ -34,7 +33,10 @@ use super::{
 
 /// Returns whether [`recover`] needs a file of the data directory.
 pub fn is_state(name: &str) -> bool {
-    name == CHECKPOINT_FILE || import::is_alertmanager_file(name) || generation_of(name).is_some()
+    name == CHECKPOINT_FILE
+        || import::is_alertmanager_file(name)
+        || generation_of(name).is_some()
+        || Spare::of_file(name).is_some()
 }
 
 /// Reads the state.
@@ -66,20 +68,30 @@ fn recover_files(
     collection: Collection,
 ) -> Result<Recovery, RecoveryError> {
     let checkpoint = files.iter().find(|file| file.name == CHECKPOINT_FILE);
-    let mut journals: BTreeMap<u64, &LazyFile> =
+    let mut journals: Journals<'_> =
         files.iter().filter_map(|file| Some((generation_of(&file.name)?, file))).collect();
+    let spares: Spares<'_> =
+        files.iter().filter_map(|file| Some((Spare::of_file(&file.name)?, file))).collect();
     if checkpoint.is_none() && journals.is_empty() {
         let mut found = Vec::new();
         for file in files.iter().filter(|file| import::is_alertmanager_file(&file.name)) {
             found.push(DataFile { name: file.name.clone(), bytes: file.read_all()? });
         }
-        return import::import(&found, repair);
+        let mut recovery = import::import(&found, repair)?;
+        // The journal's numbers begin again, and would seem to continue these.
+        recovery.steps.splice(..0, spares.keys().map(|spare| Step::Remove(spare.file())));
+        return Ok(recovery);
     }
     let mut recoverer = Recoverer { repair, ..Recoverer::default() };
-    let mut saved = checkpoint.map(|it| recoverer.checkpoint(it)).transpose()?.unwrap_or_default();
+    let mut saved = recoverer.checkpoint(checkpoint, &spares, &journals)?;
     let first = saved.journal;
     let wanted = journals.split_off(&first);
-    recoverer.stale.extend(journals.into_values().map(|file| Step::Remove(file.name.clone())));
+    let is_current = |spare: &Spare| spare.end == first && journals.contains_key(&spare.first);
+    let spare = spares.keys().copied().rfind(is_current);
+    journals.retain(|generation, _| spare.is_none_or(|spare| *generation < spare.first));
+    let other_spares = spares.iter().filter(|(other, _)| Some(**other) != spare);
+    let stale = journals.values().chain(other_spares.map(|(_, file)| file));
+    recoverer.stale.extend(stale.map(|file| Step::Remove(file.name.clone())));
     if !wanted.is_empty() {
         let interval = collection.interval;
         let (mut replay, mut before) = (Replay::new(saved, collection), None);
@@ -93,7 +105,55 @@ fn recover_files(
         }
         saved = replay.finish();
     }
-    Ok(recoverer.finish(saved, first, &wanted))
+    Ok(recoverer.finish(Saved { spare, ..saved }, first, &wanted))
+}
+
+/// The journal files, by their numbers.
+type Journals<'a> = BTreeMap<u64, &'a LazyFile>;
+
+/// The files of previous checkpoints. A crash during a checkpoint can leave two.
+type Spares<'a> = BTreeMap<Spare, &'a LazyFile>;
+
+/// Reads a checkpoint. The inner error is damage.
+fn read_checkpoint(file: &LazyFile) -> Result<Result<Saved, Corruption>, RecoveryError> {
+    let mut at = 0;
+    let mut read =
+        |buffer: &mut [u8]| file.read_at(at, buffer).map(|()| at += buffer.len()).is_ok();
+    if let Some(saved) = decode_stream(file.size, &mut read) {
+        return Ok(Ok(saved));
+    }
+    let bytes = file.read_all()?;
+    if let Some(version) = newer_version(&bytes) {
+        return Err(RecoveryError::NewerFormat { file: file.name.clone(), version });
+    }
+    Ok(decode(&bytes).map_err(Corruption::Checkpoint))
+}
+
+/// Reads the newest spare that is intact, and whose journal has no gap.
+fn read_spare(spares: &Spares<'_>, journals: &Journals<'_>) -> Option<(Spare, Saved)> {
+    let mut continued = spares.iter().rev().filter(|(spare, _)| is_continued(**spare, journals));
+    continued.find_map(|(&spare, file)| {
+        // The first checkpoint of a directory follows the empty state.
+        let is_empty_state = file.size == 0 && spare.first == 1;
+        let saved =
+            if is_empty_state { Saved::default() } else { read_checkpoint(file).ok()?.ok()? };
+        Some((spare, saved))
+    })
+}
+
+/// Returns whether the journal files lead from a spare to its successor's journal.
+fn is_continued(spare: Spare, journals: &Journals<'_>) -> bool {
+    let lacks_predecessor = |file: &LazyFile| {
+        let mut bytes = [0; HEADER];
+        let header = file.read_at(0, &mut bytes).ok().and_then(|()| Header::decode(&bytes).ok());
+        header.is_some_and(|Header { follows, .. }| {
+            (spare.first..spare.end).contains(&follows) && !journals.contains_key(&follows)
+        })
+    };
+    // A journal that has failed may not even have created its file.
+    let has_gap = spare.complete_until.is_none()
+        && journals.range(spare.first..).any(|(_, file)| lacks_predecessor(file));
+    journals.contains_key(&spare.first) && !has_gap
 }
 
 #[derive(Default)]
@@ -103,34 +163,55 @@ struct Recoverer {
     /// Copies of damaged files.
     kept: Vec<Step>,
     stale: Vec<Step>,
-    /// Whether a corrupt checkpoint was skipped, so that the first journal file is unknown.
+    /// Whether the checkpoint is corrupt or missing, so that the state has to be rewritten, and a
+    /// missing journal file is no further damage.
     lost_checkpoint: bool,
 }
 
 impl Recoverer {
-    fn checkpoint(&mut self, file: &LazyFile) -> Result<Saved, RecoveryError> {
-        let mut at = 0;
-        let mut read =
-            |buffer: &mut [u8]| file.read_at(at, buffer).map(|()| at += buffer.len()).is_ok();
-        if let Some(saved) = decode_stream(file.size, &mut read) {
-            return Ok(saved);
+    /// Returns the state that the journal continues.
+    fn checkpoint(
+        &mut self,
+        file: Option<&LazyFile>,
+        spares: &Spares<'_>,
+        journals: &Journals<'_>,
+    ) -> Result<Saved, RecoveryError> {
+        let (corruption, spare) = match file.map(read_checkpoint).transpose()? {
+            Some(Ok(saved)) => return Ok(saved),
+            Some(Err(corruption)) => (corruption, read_spare(spares, journals)),
+            None => match read_spare(spares, journals) {
+                Some((spare, saved)) if saved.journal > 0 => {
+                    (Corruption::Missing { dependent: spare.file() }, Some((spare, saved)))
+                }
+                _ => return Ok(Saved::default()),
+            },
+        };
+        if !self.repair {
+            let remedy =
+                spare.map_or(Remedy::LaterChanges, |(spare, _)| Remedy::Spare(spare.file()));
+            return Err(RecoveryError::Corrupt {
+                file: CHECKPOINT_FILE.into(),
+                corruption,
+                remedy,
+            });
         }
-        let bytes = file.read_all()?;
-        if let Some(version) = newer_version(&bytes) {
-            return Err(RecoveryError::NewerFormat { file: file.name.clone(), version });
+        if let Some(file) = file {
+            self.refuse(file, &file.name, corruption)?;
         }
-        match decode(&bytes) {
-            Ok(saved) => Ok(saved),
-            Err(error) => {
-                self.refuse(file, &file.name, Corruption::Checkpoint(error))?;
-                self.lost_checkpoint = true;
-                Ok(Saved::default())
-            }
-        }
+        self.lost_checkpoint = true;
+        let Some((spare, saved)) = spare else {
+            self.events.push(Event::CheckpointLost {});
+            return Ok(Saved::default());
+        };
+        self.events.push(match spare.complete_until {
+            Some(until) => Event::SpareIncomplete { file: spare.file(), until },
+            None => Event::SpareRestored { file: spare.file() },
+        });
+        Ok(saved)
     }
 
     /// Completes the state that was read from the `wanted` journal files.
-    fn finish(self, mut saved: Saved, first: u64, wanted: &BTreeMap<u64, &LazyFile>) -> Recovery {
+    fn finish(self, mut saved: Saved, first: u64, wanted: &Journals<'_>) -> Recovery {
         let (oldest, last) = match (wanted.keys().next(), wanted.keys().next_back()) {
             (Some(&oldest), Some(&last)) => (oldest, last),
             _ => (first, first.saturating_sub(1)),
@@ -139,16 +220,13 @@ impl Recoverer {
         saved.follows = last;
         saved.oldest = oldest;
         saved.is_replayed = !wanted.is_empty();
-        let mut steps = self.kept;
-        if !steps.is_empty() {
-            // Save the recovered state before any of its source files is removed.
-            let bytes = encode(&saved);
-            steps.push(Step::Write(DataFile { name: CHECKPOINT_FILE.into(), bytes }));
-            steps.extend((oldest..=last).map(|it| Step::Remove(file_name(it))));
-            saved.oldest = saved.journal;
+        let is_repaired = self.lost_checkpoint || !self.kept.is_empty();
+        let mut recovery = Recovery { saved, events: self.events, steps: self.kept };
+        if is_repaired {
+            recovery.rewrite();
         }
-        steps.extend(self.stale);
-        Recovery { saved, events: self.events, steps }
+        recovery.steps.extend(self.stale);
+        recovery
     }
 
     /// Replays one file. `first` is the first that the checkpoint does not cover.
@@ -243,7 +321,8 @@ impl Recoverer {
         corruption: Corruption,
     ) -> Result<(), RecoveryError> {
         if !self.repair {
-            return Err(RecoveryError::Corrupt { file: named.into(), corruption });
+            let remedy = Remedy::ReadableRecords;
+            return Err(RecoveryError::Corrupt { file: named.into(), corruption, remedy });
         }
         let hash = FileReader::new(file).hash(0..file.size, 0)?;
         let to = format!("{}.damaged-{hash:016x}", file.name);

@@ -5,6 +5,7 @@
 //! |---|---|---|---|
 //! | [`LastRun`] | 0 | Its end | Its start, in seconds |
 //! | [`RunLength`] | 1 to 32 | Its start | Its number and its length |
+//! | [`LastRollback`] | 33 | Its end | Its start, in nanoseconds |
 //! | [`OwnEnd`] | The alert's hash | That end | 0 |
 
 use alloc::{collections::BTreeMap, vec::Vec};
@@ -21,6 +22,8 @@ pub struct EarlierRuns {
     pub last: Option<LastRun>,
     /// The lengths of the last runs, in no order.
     pub lengths: Vec<RunLength>,
+    /// `None` on a new disk, and for releases that did not seal Alertmanager's `nflog`.
+    pub rollback: Option<LastRollback>,
     /// The [own ends](OwnEnd) of extended alerts, by their hashes.
     pub own_ends: BTreeMap<u64, Timestamp>,
 }
@@ -33,6 +36,9 @@ impl EarlierRuns {
             if *mark == LastRun::MARK {
                 let resumed_at = Timestamp::from_parts(state.flushes.cast_signed(), 0);
                 runs.last.get_or_insert(LastRun { resumed_at, until: state.next_flush });
+            } else if *mark == LastRollback::MARK {
+                let left_at = Timestamp::from_nanos(state.flushes.cast_signed());
+                runs.rollback = Some(LastRollback { left_at, returned_at: state.next_flush });
             } else if let Some(length) = RunLength::decode(timer) {
                 runs.lengths.push(length);
             } else if state.flushes == 0 {
@@ -85,6 +91,28 @@ impl LastRun {
         let (seconds, _) = self.resumed_at.parts();
         let flushes = seconds.unsigned_abs();
         (Self::MARK, GroupState { next_flush: self.until, flushes })
+    }
+}
+
+/// The last time in which Alertmanager has run in campana's place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LastRollback {
+    /// The time of campana's last state before it.
+    pub left_at: Timestamp,
+    /// The start that has ended it.
+    pub returned_at: Timestamp,
+}
+
+impl LastRollback {
+    /// There has been no rollback.
+    pub const NONE: Self = Self { left_at: Timestamp::EPOCH, returned_at: Timestamp::EPOCH };
+
+    pub(super) const MARK: GroupMark = GroupMark(RunLength::SLOTS as u64 + 1);
+
+    /// Returns the group timer as which the rollback is stored.
+    pub const fn encode(self) -> (GroupMark, GroupState) {
+        let flushes = self.left_at.as_nanos().cast_unsigned();
+        (Self::MARK, GroupState { next_flush: self.returned_at, flushes })
     }
 }
 

@@ -16,17 +16,24 @@ pub struct Volume {
     pub size: u64,
     /// The space that this process can still use.
     pub free: u64,
-    /// The size of all journal files.
+    /// The size of the journal files since the checkpoint.
     pub journal: u64,
+    /// The size of the spare, with its journal files.
+    pub spare: u64,
 }
 
 impl Volume {
-    pub const fn new(size: u64, free: u64, journal: u64) -> Self {
+    pub const fn new(size: u64, free: u64, journal: u64, spare: u64) -> Self {
         // A file system without a limit reports made-up sizes, whose sums must not overflow.
         const fn capped(bytes: u64) -> u64 {
             if bytes < 1 << 60 { bytes } else { 1 << 60 }
         }
-        Self { size: capped(size), free: capped(free), journal: capped(journal) }
+        Self {
+            size: capped(size),
+            free: capped(free),
+            journal: capped(journal),
+            spare: capped(spare),
+        }
     }
 
     /// Returns the size up to which a file that is removed as a whole may grow.
@@ -109,7 +116,7 @@ impl Space {
     /// once it has taken half of the room that a checkpoint leaves.
     pub fn needs_checkpoint(&self, journal: u64, alerts: usize) -> bool {
         let state = self.state(alerts);
-        let room = self.volume.and_then(|it| (it.free + it.journal).checked_sub(state));
+        let room = self.volume.and_then(|it| (it.free + it.journal + it.spare).checked_sub(state));
         journal > self.journal_limit(alerts) || room.is_some_and(|it| 2 * journal > it.max(state))
     }
 }

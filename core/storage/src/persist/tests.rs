@@ -1,5 +1,7 @@
 //! Files as they are written, damaged and read.
 
+mod second_migration;
+mod spare;
 mod streaming;
 
 use alloc::{borrow::Cow, vec};
@@ -344,7 +346,7 @@ fn a_damaged_checkpoint_and_a_missing_journal_are_refused() {
     assert!(error.starts_with("campana.checkpoint: checksum mismatch"), "{error}");
     let recovery = recover(all(), true).expect("repaired");
     assert_eq!(entries(&recovery), [1, 2, 3]);
-    assert!(matches!(&recovery.events[..], [Event::FileSetAside { .. }]));
+    assert!(matches!(&recovery.events[..], [Event::FileSetAside { .. }, Event::CheckpointLost {}]));
 
     let second = journal(2, 1, &[(&[entry(9)], true)]);
     let error = recover(vec![found(SECOND, &second)], false).expect_err("the first is missing");

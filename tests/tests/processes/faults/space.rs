@@ -10,7 +10,7 @@ use campana_host::clock;
 use campana_model::alert::{Alert, Store};
 use campana_storage::{
     history,
-    persist::{Journal, Record, Saved, Sync, Urgency},
+    persist::{self, Journal, Record, Saved, Spare, Sync, Urgency},
 };
 
 use super::*;
@@ -20,6 +20,7 @@ campana_tests::on_both! {
     a_volume_full_of_journal_recovers: "needs user namespaces",
     a_volume_with_room_for_appends_only_recovers: "needs user namespaces",
     old_history_makes_room_before_a_write_is_refused: "needs user namespaces",
+    the_spare_makes_room_before_history: "needs user namespaces",
     a_kill_during_a_size_triggered_checkpoint_loses_nothing,
 }
 
@@ -126,6 +127,27 @@ fn old_history_makes_room_before_a_write_is_refused(executable: &Path) {
         [1, 14].map(|it| test.volume().join(history::file_name(it)).exists()),
         [false, true]
     );
+}
+
+fn the_spare_makes_room_before_history(executable: &Path) {
+    let spare = Spare { first: 1, end: 2, complete_until: None };
+    let fill = |directory: &Path| {
+        let checkpoint = persist::encode(&Saved { journal: 2, ..Saved::default() });
+        fs::write(directory.join(persist::CHECKPOINT_FILE), checkpoint).expect("written");
+        // The free space is below the reserve, and an ordinary start does not read the spare.
+        for name in spare.files() {
+            fs::write(directory.join(name), vec![0; VOLUME / 2 - 150_000]).expect("written");
+        }
+        let bytes = history::header(clock::wall().as_micros());
+        fs::write(directory.join(history::file_name(1)), bytes).expect("written");
+    };
+    let mut test = Test::on_volume(executable, VOLUME, fill);
+    test.program.wait_lines(&["Deleted the previous checkpoint"]);
+    test.wait("its files are gone", |test| {
+        spare.files().all(|name| !test.volume().join(name).exists())
+    });
+    assert_eq!(test.silence("S"), 200);
+    assert!(test.volume().join(history::file_name(1)).exists(), "{:#?}", test.program.log());
 }
 
 fn a_kill_during_a_size_triggered_checkpoint_loses_nothing(executable: &Path) {

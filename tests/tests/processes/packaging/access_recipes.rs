@@ -112,6 +112,11 @@ fn the_operator_recipe_works(executable: &Path) {
     );
     let server = launcher_in(executable, root, &OPERATORS.map(str::to_owned))
         .flags([format!("--{}={}", spec("additionalArgs.name"), spec("additionalArgs.value"))])
+        .flags(
+            alertmanager
+                .contains("{name: cluster.trusted-network}")
+                .then_some("--cluster.trusted-network"),
+        )
         .start();
     let target = json!({
         "path_prefix": "/", "scheme": "http", "api_version": "v2",

@@ -1,0 +1,222 @@
+//! A second migration, after rollbacks of seconds and of days to the real Alertmanager.
+
+use campana_tests::shim::Shim;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::*;
+
+campana_tests::on_both! {
+    a_short_rollback_forgets_only_what_has_ended: "needs Alertmanager",
+    a_rollback_of_days_keeps_only_what_is_known_to_fire: "needs Alertmanager",
+    a_rollback_after_a_crash_has_the_last_silences: "needs Alertmanager",
+    the_last_silences_of_an_overlapping_alertmanager_are_kept: "needs Alertmanager",
+    a_downtime_of_days_with_an_export_is_no_second_migration,
+}
+
+const DAYS: i64 = 3 * 86_400;
+const NAMES: [&str; 4] = ["Firing", "Ended", "Unknown", "Pending"];
+
+/// A directory in which campana has notified `Firing`, `Ended` and `Unknown`, and has a pending
+/// page for `Pending`. It also has a page by hand, a job that works and one that has failed.
+struct Site {
+    directory: TempDir,
+    hook: Sink,
+    pager: Sink,
+    campana: Launcher,
+}
+
+impl Site {
+    /// Runs campana with its clock this many seconds in the past, and stops it.
+    fn left(executable: &Path, ago: i64) -> Self {
+        let directory = campana_tests::tempdir();
+        let [hook, pager] = [(); 2].map(|()| Sink::open().expect("a free port"));
+        let receiver =
+            |name, sink: &Sink| json!({"name": name, "webhook_configs": [{"url": sink.url()}]});
+        let config = json!({
+            "route": {"receiver": "hook", "group_by": ["..."], "group_wait": "20ms",
+                "group_interval": "1s", "repeat_interval": "1w",
+                "routes": [{"matchers": ["alertname=Pending"], "receiver": "pager"}]},
+            "receivers": [receiver("hook", &hook), receiver("pager", &pager)],
+        });
+        let jobs = "heartbeats: [{name: works, timeout: 1h}, {name: fails, timeout: 1h}]";
+        fs::write(directory.path().join("more.yml"), jobs).expect("writable");
+        fs::create_dir(directory.path().join("data")).expect("it is new");
+        fs::write(directory.path().join("data/nflog"), "").expect("writable");
+        let campana = Launcher::new(executable, &directory).config(&config.to_string());
+        let campana = campana.flags(["--dispatch.warm-up=0s", "--config.extensions-file=more.yml"]);
+
+        let shim = Shim::new().expect("a directory");
+        shim.step_clock(-ago);
+        pager.behave(Behaviour::Responds(503));
+        let mut server = shim.apply(campana.clone(), directory.path()).start();
+        NAMES.iter().for_each(|name| post_firing(&server, name));
+        post(&server, "/api/v2/heartbeats/works", b"");
+        post(&server, "/api/v2/heartbeats/fails/fail", b"");
+        let page = json!({"receiver": "hook", "summary": "help", "createdBy": "ann"});
+        post(&server, "/api/v2/pages", page.to_string().as_bytes());
+        wait_count(&hook, 5);
+        server.wait_lines(&["Notify attempt failed", "receiver=pager"]);
+        assert_eq!(server.stop(), Ok(0));
+        pager.behave(Behaviour::Responds(200));
+        Self { directory, hook, pager, campana }
+    }
+
+    /// Lets Alertmanager resolve `Ended`, and notify `Firing` again.
+    fn roll_back(&self) {
+        let mut server = Launcher::new(&tool("alertmanager"), &self.directory).start();
+        // It serves requests before it catches SIGTERM. The loop that reloads begins after that.
+        post(&server, "/-/reload", b"");
+        post_until(&server, "Ended", SystemTime::now());
+        post_until(&server, "Firing", SystemTime::now());
+        wait_count(&self.hook, 7);
+        post_firing(&server, "Firing");
+        wait_count(&self.hook, 8);
+        // The log entry is written after the receiver responds.
+        thread::sleep(Duration::from_millis(300));
+        assert_eq!(server.stop(), Ok(0));
+    }
+
+    /// Starts campana, and waits until an alert has shown that the due notifications are sent.
+    /// Returns it with the names of the other alerts, sorted.
+    fn resume(&self, marker: &str) -> (Program, Vec<String>) {
+        let server = self.campana.start();
+        thread::sleep(Duration::from_secs(2));
+        post_firing(&server, marker);
+        wait("the marker is notified", || notified(&self.hook, marker) == 1);
+        let names = alert_names(&server).into_iter();
+        let mut names = Vec::from_iter(names.filter_map(|name| name.as_str().map(str::to_owned)));
+        names.retain(|name| NAMES.contains(&&**name));
+        names.sort();
+        (server, names)
+    }
+}
+
+fn post_firing(server: &Program, name: &str) {
+    post_until(server, name, SystemTime::now() + Duration::from_hours(24 * 30));
+}
+
+/// Returns how many notifications have an alert name.
+fn notified(sink: &Sink, name: &str) -> usize {
+    let label = format!(r#""alertname":"{name}""#);
+    sink.received()
+        .iter()
+        .filter(|sent| String::from_utf8_lossy(&sent.body).contains(&label))
+        .count()
+}
+
+fn get(server: &Program, path: &str) -> String {
+    server.request("GET", path, b"").expect("a response").text()
+}
+
+/// Returns the number of abandoned pages of `pager`.
+fn abandoned(server: &Program) -> usize {
+    let lines = server.log().into_iter();
+    lines
+        .filter(|line| line.contains("receiver=pager") && line.contains("while Alertmanager ran"))
+        .count()
+}
+
+/// Asserts that the page by hand and the failed job fire, and that the working job is not late.
+#[track_caller]
+fn assert_own_alerts_stay(server: &Program) {
+    let alerts: Vec<Value> = serde_json::from_str(&get(server, "/api/v2/alerts")).expect("JSON");
+    let values = |label: &str| {
+        Vec::from_iter(alerts.iter().filter_map(|alert| alert["labels"][label].as_str()))
+    };
+    assert_eq!((values("heartbeat"), values("campana_page").len()), (vec!["fails"], 1));
+}
+
+fn a_short_rollback_forgets_only_what_has_ended(executable: &Path) {
+    let site = Site::left(executable, 0);
+    site.roll_back();
+    let refused = site.pager.count();
+    let (server, names) = site.resume("Marker");
+    assert_eq!(names, ["Firing", "Pending", "Unknown"]);
+    wait_count(&site.pager, refused + 1);
+    assert_eq!((site.hook.count(), abandoned(&server)), (9, 0));
+    assert_own_alerts_stay(&server);
+}
+
+fn a_rollback_of_days_keeps_only_what_is_known_to_fire(executable: &Path) {
+    let site = Site::left(executable, DAYS);
+    site.roll_back();
+    let refused = site.pager.count();
+    // A start that fails changes nothing.
+    let taken =
+        format!("--web.listen-address={}", site.hook.url()[7..].split('/').next().expect("a host"));
+    assert!(site.campana.clone().flags([taken]).try_start().expect_err("taken").contains("in use"));
+
+    // The second run follows a crash, and is no migration.
+    for (marker, abandoned_now) in [("First", 1), ("Second", 0)] {
+        let (mut server, names) = site.resume(marker);
+        assert_eq!(names, ["Firing"]);
+        assert_eq!((site.pager.count(), abandoned(&server)), (refused, abandoned_now));
+        assert_eq!(NAMES.map(|name| notified(&site.hook, name)), [3, 2, 1, 0]);
+        let jobs: Vec<Value> =
+            serde_json::from_str(&get(&server, "/api/v2/heartbeats")).expect("JSON");
+        let works = jobs.iter().find(|job| job["name"] == "works").expect("listed");
+        let timeout =
+            rfc3339::parse_rfc3339(works["dueAt"].as_str().expect("a time")).expect("valid");
+        let left = timeout.at.since(campana_host::clock::wall());
+        assert!(left > Duration::from_mins(50), "it counts from the migration: {works}");
+        assert!(get(&server, "/api/v2/alerts").contains(r#""heartbeat":"fails""#));
+        server.kill();
+    }
+    // If the alert still fires, its next post pages.
+    let server = site.campana.start();
+    post_firing(&server, "Pending");
+    wait_count(&site.pager, refused + 1);
+}
+
+fn a_downtime_of_days_with_an_export_is_no_second_migration(executable: &Path) {
+    let site = Site::left(executable, DAYS);
+    let export = ["--storage.path=data", "--storage.export=data"];
+    Output::of(Command::new(executable).current_dir(&site.directory).args(export)).success();
+    let refused = site.pager.count();
+    let (server, names) = site.resume("Marker");
+    assert_eq!(names, ["Ended", "Firing", "Pending", "Unknown"]);
+    wait_count(&site.pager, refused + 1);
+    assert_eq!(abandoned(&server), 0);
+}
+
+fn active_ids(server: &Program) -> BTreeSet<String> {
+    let active =
+        silences(server).into_iter().filter(|silence| silence["status"]["state"] == "active");
+    active.map(|silence| silence["id"].as_str().expect("an ID").to_owned()).collect()
+}
+
+fn start_alertmanager(directory: &Path) -> Program {
+    let server = plain(&tool("alertmanager"), directory, "data").start();
+    post(&server, "/-/reload", b"");
+    server
+}
+
+fn a_rollback_after_a_crash_has_the_last_silences(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let mut server = start_alertmanager(directory.path());
+    let old = add_silence(&server);
+    assert_eq!(server.stop(), Ok(0));
+    let mut server = plain(executable, directory.path(), "data").start();
+    wait("the start has written the files", || {
+        directory.path().join("data/nflog.original").exists()
+    });
+    expire(&server, &old);
+    let new = add_silence(&server);
+    wait("the file has it", || has_silence(&directory.path().join("data/silences"), &new));
+    server.kill();
+    assert_eq!(active_ids(&start_alertmanager(directory.path())), BTreeSet::from([new]));
+}
+
+fn the_last_silences_of_an_overlapping_alertmanager_are_kept(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let mut alertmanager = start_alertmanager(directory.path());
+    let theirs = add_silence(&alertmanager);
+    let launcher = plain(executable, directory.path(), "data");
+    let mut server = launcher.start();
+    let expected = BTreeSet::from([theirs, add_silence(&server)]);
+    assert_eq!(alertmanager.stop(), Ok(0));
+    assert_eq!(server.stop(), Ok(0));
+    assert_eq!(active_ids(&start_alertmanager(directory.path())), expected);
+    assert_eq!(active_ids(&launcher.start()), expected);
+}
