@@ -644,16 +644,22 @@ const CLUSTER_ADDRESS: Flag = Flag::new(
     "cluster.listen-address",
     Text,
     "0.0.0.0:9094",
-    "The server's value of this flag, for the warnings about access rules.",
+    "The server's value of this flag, to check that gossip does not bypass access rules.",
 )
 .of("ADDRESS");
 const CLUSTER_TLS: Flag = Flag::new(
     "cluster.tls-config",
     Text,
     "",
-    "The server's value of this flag, for the warnings about access rules. The file is checked.",
+    "The server's value of this flag, for the same check. The file is checked too.",
 )
 .of("FILE");
+const CLUSTER_TRUSTED: Flag = Flag::new(
+    "cluster.trusted-network",
+    Switch,
+    "false",
+    "The server's value of this flag, for the same check.",
+);
 const USER_FILTER: Flag =
     Flag::new("user", Text, "", "Show only the audit trail of this user.").of("NAME");
 
@@ -983,6 +989,7 @@ pub(crate) const PROGRAM: Command = Command {
                 EXPAND_ENV,
                 CLUSTER_ADDRESS,
                 CLUSTER_TLS,
+                CLUSTER_TRUSTED,
                 EXTENSIONS_FILE,
             ],
             examples: &[

@@ -218,6 +218,7 @@ impl HeartbeatMonitor {
                 is_missing,
                 last,
                 not_before,
+                rollback: state.downtime.last_rollback(),
                 failed_senders: Vec::new(),
             });
             self.schedules.push(schedule);

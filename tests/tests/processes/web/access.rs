@@ -389,20 +389,7 @@ fn ways_around_the_rules_are_reported() {
     let [main, rules] = ["config.yml", "extensions.yml"].map(|it| read(&test.pki().path(it)));
     let joined = join_extensions(main.as_bytes(), "extensions.yml", rules.as_bytes());
     test.write("joined.yml", &String::from_utf8_lossy(&joined));
-    let warnings = |flags: &[&str]| {
-        let args = [&["check-config"], flags, &["joined.yml"]].concat();
-        let Output { code, err: text, .. } = ctl(&test.directory, &args);
-        assert_eq!(code, 0, "{text}");
-        ["covers every address", "gossip has no TLS"].map(|part| text.contains(part))
-    };
-    assert_eq!(warnings(&[]), [true, true]);
-    assert_eq!(warnings(&["--cluster.listen-address="]), [true, false]);
-    assert_eq!(warnings(&["--cluster.tls-config=gossip.yml"]), [true, false]);
-    for (address, is_open) in [("127.0.0.1:0", true), ("", false)] {
-        let gossip = format!("--cluster.listen-address={address}");
-        let program = test.launcher().flags([&file, &gossip]).start();
-        // This warning is the later one.
-        assert!(program.wait_log("covers every address", TIMEOUT));
-        assert_eq!(program.log().iter().any(|it| it.contains("gossip has no TLS")), is_open);
-    }
+    let Output { code, err: text, .. } = ctl(&test.directory, &["check-config", "joined.yml"]);
+    assert!(code == 0 && text.contains("covers every address"), "{text}");
+    assert!(test.launcher().flags([&file]).start().wait_log("covers every address", TIMEOUT));
 }

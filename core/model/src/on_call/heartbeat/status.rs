@@ -1,6 +1,7 @@
 //! What a member knows about a heartbeat, and what its alerts say.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
+use core::ops::Range;
 
 use campana_base::time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis};
 use campana_labels::Labels;
@@ -26,6 +27,8 @@ pub struct HeartbeatStatus {
     pub last: Sign,
     /// The end of the grace period after a start.
     pub not_before: Timestamp,
+    /// The last time in which Alertmanager has run in campana's place, and taken no reports.
+    pub rollback: Range<Timestamp>,
     /// The unlisted senders that have failed. Only the first heartbeat of a name has them.
     pub failed_senders: Vec<FailedSender>,
 }
@@ -47,10 +50,17 @@ impl HeartbeatStatus {
 
     /// Returns when the next beat is or was late, or when the job first failed: the alert's start.
     pub fn timeout_at(&self) -> Timestamp {
-        match self.last {
+        let own = match self.last {
             Sign::Configured(at) => self.heartbeat.period.first_deadline(at),
             Sign::Beat(at) => self.heartbeat.period.deadline_after(at),
-            Sign::Failed { since, .. } => since,
+            Sign::Failed { since, .. } => return since,
+        };
+        // A heartbeat that was not late at a rollback counts from the second migration.
+        let is_excused = self.rollback.start < own && self.last.at() < self.rollback.end;
+        if is_excused {
+            own.max(self.heartbeat.period.first_deadline(self.rollback.end))
+        } else {
+            own
         }
     }
 
