@@ -32,7 +32,8 @@ use campana_model::{
     silence::Silence,
 };
 use campana_storage::history::{
-    Episode, Event, EventKind, Gap, HistoryFilter, NotificationRecord, RecordedHistory,
+    AlertIndex, Episode, Event, EventKind, Gap, HistoryFilter, NotificationIndex,
+    NotificationRecord, RecordedHistory, TICK,
 };
 
 /// An alert that resolves sooner is short-lived.
@@ -128,8 +129,8 @@ impl<'a> Rows<'a> {
 
 /// Returns the name under which an alert counts. A person has sent the copies in a page by hand, so
 /// they are not the noise of their originals' rule.
-fn alertname(history: &RecordedHistory, alert: u32) -> &str {
-    let (labels, _) = &history.alerts[alert as usize];
+fn alertname(history: &RecordedHistory, alert: AlertIndex) -> &str {
+    let labels = history.labels(alert);
     if is_page(labels) { PAGE_ALERT_NAME } else { labels.get("alertname").unwrap_or_default() }
 }
 
@@ -160,7 +161,7 @@ impl Report {
             limit: usize::MAX,
             ..HistoryFilter::default()
         };
-        let episodes = history.problems(&history_filter);
+        let episodes = history.episodes(&history_filter);
         Self::of_episodes(history, period, clock, &episodes, &|_| true, &|_| true)
             .with_unused(history, &episodes, config)
     }
@@ -186,27 +187,27 @@ impl Report {
         (since, until): (Timestamp, Timestamp),
         clock: &Clock,
         episodes: &[Episode],
-        is_chosen: &dyn Fn(u32) -> bool,
+        is_chosen: &dyn Fn(AlertIndex) -> bool,
         is_counted: &dyn Fn(&NotificationRecord) -> bool,
     ) -> Self {
         let before = needed_since(since, until);
-        let bytes_left = Some(if history.is_limited { ROWS_BYTES_MAX } else { usize::MAX });
+        let bytes_left = Some(if history.is_limited() { ROWS_BYTES_MAX } else { usize::MAX });
         let mut rows = Rows { all: BTreeMap::new(), bytes_left };
         let (mut has_peers, lost) = (false, lost_notifications(history));
-        for event in history.events.iter().filter(|it| (before..=until).contains(&it.time())) {
-            let EventKind::Told(index) = event.what else { continue };
-            let notification = &history.told[index as usize];
+        for event in history.events().iter().filter(|event| (before..=until).contains(&event.at)) {
+            let EventKind::Notification(index) = event.kind else { continue };
+            let notification = history.notification(index);
             let alerts = history.notified_alerts(notification);
             let chosen = alerts.iter().filter(|(alert, _)| is_chosen(*alert));
             let names: BTreeSet<&str> =
                 chosen.map(|(alert, _)| alertname(history, *alert)).collect();
-            let (is_current, is_delivered) = (event.time() >= since, notification.error.is_empty());
+            let (is_current, is_delivered) = (event.at >= since, notification.is_delivered());
             let is_other = names.is_empty() && !alerts.is_empty() || !is_counted(notification);
             if is_other || !is_current && !is_delivered || lost.contains(&index) {
                 continue;
             }
             has_peers |= notification.is_by_peer();
-            let is_night = is_current && is_delivered && clock.is_night(event.time());
+            let is_night = is_current && is_delivered && clock.is_night(event.at);
             rows.add(&history.text(notification.receiver), names.into_iter(), |row| {
                 match (is_current, is_delivered) {
                     (true, true) => row.notifications += 1,
@@ -217,17 +218,18 @@ impl Report {
             });
         }
         // The first file begins with alerts whose starts and notifications may be unknown.
-        let first = history.events.first().map_or(i64::MIN, |event| event.at);
+        let first = history.events().first().map_or(Timestamp::ZERO, |event| event.at);
         let counted_since = history.loaded_since().map_or(since, |at| at.min(until).max(since));
-        let is_new =
-            |it: &&Episode| it.starts_at >= counted_since.as_micros() && it.starts_at != first;
+        let is_new = |it: &&Episode| {
+            it.starts_at.as_micros() >= counted_since.as_micros() && it.starts_at != first
+        };
         count_episodes(&mut rows, history, episodes.iter().filter(is_new));
         let named = |((receiver, name), row): ((String, Option<&str>), Row)| Row {
             receiver,
             alertname: name.map(String::from),
             ..row
         };
-        let mut unread = history.problems.clone();
+        let mut unread = history.read_errors().to_vec();
         if rows.bytes_left.is_none() {
             let note = "the result is incomplete: there are too many alert names, so some count \
                         only for their receivers; campanactl report has all of them";
@@ -274,25 +276,25 @@ impl Report {
 
 /// Returns the indexes of the accepted notifications that a receipt has shown to reach nobody. The
 /// record of such a receipt has no attempt, and its duration goes back to the message.
-fn lost_notifications(history: &RecordedHistory) -> BTreeSet<u32> {
+fn lost_notifications(history: &RecordedHistory) -> BTreeSet<NotificationIndex> {
     let mut lost = BTreeSet::new();
-    let notification = |event: &Event| match event.what {
-        EventKind::Told(index) => Some((index, &history.told[index as usize])),
+    let notification = |event: &Event| match event.kind {
+        EventKind::Notification(index) => Some((index, history.notification(index))),
         _ => None,
     };
     let target = |it: &NotificationRecord| {
         [it.receiver, it.integration, it.group_key].map(|text| history.text(text))
     };
-    for (position, event) in history.events.iter().enumerate() {
+    for (position, event) in history.events().iter().enumerate() {
         let Some((_, receipt)) = notification(event) else { continue };
-        if receipt.attempts == 0 && !receipt.error.is_empty() && receipt.took_us > 0 {
-            let sent_at = event.at.saturating_sub_unsigned(receipt.took_us + 1);
-            let earlier = &history.events[..position];
+        if receipt.attempts == 0 && !receipt.is_delivered() && !receipt.took().is_zero() {
+            let sent_at = event.at - receipt.took() - TICK;
+            let earlier = &history.events()[..position];
             let since = &earlier[earlier.partition_point(|it| it.at < sent_at)..];
             let message = since.iter().filter_map(notification).find(|(index, it)| {
-                it.error.is_empty() && !lost.contains(index) && target(it) == target(receipt)
+                it.is_delivered() && !lost.contains(index) && target(it) == target(receipt)
             });
-            lost.extend(message.map(|it| it.0));
+            lost.extend(message.map(|(index, _)| index));
         }
     }
     lost
@@ -303,20 +305,21 @@ fn count_episodes<'a>(
     history: &'a RecordedHistory,
     episodes: impl Iterator<Item = &'a Episode>,
 ) {
-    let mut starts: BTreeMap<_, Vec<(u32, i64)>> = BTreeMap::new();
+    let mut starts: BTreeMap<_, Vec<(AlertIndex, Timestamp)>> = BTreeMap::new();
     let mut counted_pages = BTreeSet::new();
     for episode in episodes {
-        let (labels, _) = &history.alerts[episode.alert as usize];
+        let labels = history.labels(episode.alert);
         let page = page_id(labels);
-        let notified =
-            episode.told.iter().map(|index| history.text(history.told[*index as usize].receiver));
+        let notified = episode
+            .delivered
+            .iter()
+            .map(|index| history.text(history.notification(*index).receiver));
         let mut receivers: BTreeSet<_> = notified.collect();
         if receivers.is_empty() {
             receivers.insert("".into());
         }
-        let lasted = episode.ended_at.map(|end| end.abs_diff(episode.starts_at));
-        let is_short =
-            page.is_none() && lasted.is_some_and(|us| Duration::from_micros(us) < SHORT_LIVED);
+        let lasted = episode.ended_at.map(|end| end.since(episode.starts_at));
+        let is_short = page.is_none() && lasted.is_some_and(|lasted| lasted < SHORT_LIVED);
         // A page fires once, however many copies it has.
         receivers
             .retain(|receiver| page.is_none_or(|id| counted_pages.insert((id, receiver.clone()))));
@@ -331,8 +334,9 @@ fn count_episodes<'a>(
     for (receiver, mut starts) in starts {
         starts.sort_unstable();
         let (count, within) = FLAPPING;
-        let is_close = |all: &[(u32, i64)]| {
-            Duration::from_micros(all[count - 1].1.abs_diff(all[0].1)) <= within
+        let is_close = |all: &[(AlertIndex, Timestamp)]| {
+            let ((_, first), (_, last)) = (all[0], all[count - 1]);
+            last.since(first) <= within
         };
         let by_alert = starts.chunk_by(|a, b| a.0 == b.0);
         for (alert, _) in by_alert.filter(|it| it.windows(count).any(is_close)).map(|it| it[0]) {
@@ -349,9 +353,9 @@ fn unused_silences(
 ) -> Vec<Silence> {
     // The last version of each silence counts.
     let mut all: BTreeMap<&str, &Silence> =
-        history.silences.iter().map(|it| (&*it.id.0, it)).collect();
+        history.silences().map(|(_, silence)| (&*silence.id.0, silence)).collect();
     for index in episodes.iter().flat_map(|episode| &episode.silences) {
-        all.remove(&*history.silences[*index as usize].id.0);
+        all.remove(&*history.silence(*index).id.0);
     }
     let was_active = |it: &&Silence| it.starts_at.max(since) < it.ends_at.min(until);
     let mut unused: Vec<Silence> = all.into_values().filter(was_active).cloned().collect();
@@ -367,8 +371,8 @@ fn unused_routes(
 ) -> Vec<(String, String)> {
     let (tree, mut reached) = (&config.tree, BTreeSet::new());
     let mut found = Vec::new();
-    for alert in episodes.iter().map(|episode| episode.alert).collect::<BTreeSet<u32>>() {
-        tree.matches(&history.alerts[alert as usize].0, &mut found);
+    for alert in episodes.iter().map(|episode| episode.alert).collect::<BTreeSet<AlertIndex>>() {
+        tree.matches(history.labels(alert), &mut found);
         for id in found.drain(..) {
             let path = core::iter::successors(Some(id), |id| tree.route(*id).parent);
             reached.extend(path.map(|id| id.0));

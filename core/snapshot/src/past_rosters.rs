@@ -40,7 +40,7 @@ pub(super) fn visit_rosters(
         for gap in history.gaps(period.start, period.end) {
             recorded.take(gap.from..gap.until);
         }
-        let mut loads_left = if history.is_limited { LOADS_MAX } else { usize::MAX };
+        let mut loads_left = if history.is_limited() { LOADS_MAX } else { usize::MAX };
         for roster in history.rosters().into_iter().rev() {
             let parts: Vec<_> = recorded.take(roster.period);
             if parts.is_empty() {

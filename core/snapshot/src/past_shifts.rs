@@ -49,7 +49,7 @@ impl View {
         );
         // The first cause of a time is the most specific.
         let mut causes =
-            Vec::from_iter(history.spans.is_empty().then(|| (past.clone(), NO_HISTORY)));
+            Vec::from_iter(history.spans().is_empty().then(|| (past.clone(), NO_HISTORY)));
         let gaps = history.gaps(past.start, past.end).into_iter();
         causes.extend(gaps.map(|gap| (gap.from..gap.until, gap.cause.describe())));
         causes.extend(unread.iter().map(|part| (part, NOT_READ)));

@@ -12,9 +12,7 @@ use campana_base::time::{Timestamp, duration::format_prometheus, rfc3339::utc_mi
 use campana_config::Config;
 use campana_labels::Labels;
 use campana_model::on_call::{Period, heartbeat::ALERT_NAME};
-use campana_storage::history::{
-    EventKind, GapCause, NotificationRecord, RecordedHistory, ReplayInput,
-};
+use campana_storage::history::{GapCause, RecordedHistory, ReplayInput};
 
 use super::{
     inhibitors::Inhibitors,
@@ -27,11 +25,6 @@ pub use campana_snapshot::compared::{Changed, Comparison, Counts, Difference};
 /// Tolerance for times when two runs are compared, which allows for request latency.
 #[doc(hidden)]
 pub const REPLAY_TOLERANCE: Duration = Duration::from_secs(5);
-
-/// Returns whether a notification was delivered.
-fn is_delivered(notification: &NotificationRecord) -> bool {
-    notification.error.is_empty()
-}
 
 /// Adds a note if other cluster members sent some notifications; their positions are not known.
 pub fn note_peers(comparison: &mut Comparison, replay_input: &ReplayInput) {
@@ -262,12 +255,8 @@ struct Notification {
 }
 
 fn notifications(history: &RecordedHistory, since: i64, until: i64) -> Vec<Notification> {
-    let events = history.events.iter().filter(|event| (since..=until).contains(&event.at));
-    let sent = events.filter_map(|event| match event.what {
-        EventKind::Told(index) => Some((event.at, &history.told[index as usize])),
-        _ => None,
-    });
-    sent.filter(|(_, notification)| is_delivered(notification))
+    let all = history.notifications().map(|(at, notification)| (at.as_micros(), notification));
+    all.filter(|(at, notification)| (since..=until).contains(at) && notification.is_delivered())
         .map(|(at, notification)| Notification {
             at,
             who: format!(
@@ -280,7 +269,7 @@ fn notifications(history: &RecordedHistory, since: i64, until: i64) -> Vec<Notif
                 .iter()
                 .map(|(alert, resolved)| {
                     let state = if *resolved { "resolved " } else { "" };
-                    format!("{state}{}", history.alerts[*alert as usize].0)
+                    format!("{state}{}", history.labels(*alert))
                 })
                 .collect(),
             is_found: false,

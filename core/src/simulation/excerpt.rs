@@ -28,8 +28,8 @@ use campana_model::{
 };
 use campana_snapshot::View;
 use campana_storage::history::{
-    Change, Event, EventKind, GapCause, Lifecycle, NotificationFields, NotificationRecord, Record,
-    RecordedHistory, Resolution, TICK, Text, Writer,
+    AlertIndex, Change, Event, EventKind, GapCause, Lifecycle, NotificationFields,
+    NotificationRecord, Record, RecordedHistory, Resolution, TICK, Text, Writer,
     detail::{self, Detail, Outcome},
     file_name, header,
     script::{Purpose, Script},
@@ -48,27 +48,27 @@ pub fn excerpt(
 ) -> Result<Vec<(String, Vec<u8>)>, ReplayError> {
     let since = Timestamp::from_micros(since.as_micros());
     // Nothing runs during a pause, and the work that became due in it must be included.
-    let mut pauses = history.spans.iter().flat_map(|file| &file.pauses);
+    let mut pauses = history.spans().iter().flat_map(|file| &file.pauses);
     let pause = pauses.find(|(from, to)| (*from..=*to).contains(&since));
     let since = pause.map_or(since, |(from, _)| *from - 4 * TICK);
-    let first = history.spans.iter().rposition(|file| file.began < since);
+    let first = history.spans().iter().rposition(|file| file.began < since);
     // A period that begins in a gap needs nothing from before it.
     let is_covered = |file: &usize| {
-        history.spans[*file].last >= since
+        history.spans()[*file].last >= since
             || history.break_before(file + 1).is_none()
-                && (file + 1 < history.spans.len() || history.is_live())
+                && (file + 1 < history.spans().len() || history.is_live())
     };
     let opening = first.filter(is_covered);
     let state = opening.map(|_| state_at(history, since)).transpose()?.flatten();
     let aliases = Aliases::new(history, &included_alerts(history, since, state.as_ref()))?;
     let mut copy = Copier::new(history, since, &aliases);
     if let Some(file) = opening {
-        let earlier = history.events.iter().skip(history.begun[file].first);
-        let earlier: Vec<Event> = earlier.take_while(|it| it.time() < since).copied().collect();
+        let earlier = history.events().iter().skip(history.begun(file).first);
+        let earlier: Vec<Event> = earlier.take_while(|event| event.at < since).copied().collect();
         copy.open(since, &earlier, state)?;
         copy.file(file, earlier.len())?;
     }
-    for (file, span) in history.spans.iter().enumerate().skip(first.map_or(0, |file| file + 1)) {
+    for (file, span) in history.spans().iter().enumerate().skip(first.map_or(0, |file| file + 1)) {
         copy.files.push((span.began.as_micros(), Writer::default()));
         copy.file(file, 0)?;
     }
@@ -116,10 +116,10 @@ fn included_alerts(
 
 /// Returns the hashes of the alerts that have events from a time on.
 fn changed_alerts(history: &RecordedHistory, since: Timestamp) -> BTreeSet<u64> {
-    let events = history.events.iter().filter(|event| event.time() >= since);
-    let hashes = events.filter_map(|event| match event.what {
+    let events = history.events().iter().filter(|event| event.at >= since);
+    let hashes = events.filter_map(|event| match event.kind {
         EventKind::Fires { alert, .. } | EventKind::Ends { alert, .. } => {
-            let (labels, _) = &history.alerts[alert as usize];
+            let labels = history.labels(alert);
             Some(labels.nflog_hash())
         }
         _ => None,
@@ -148,10 +148,10 @@ impl<'a> Copier<'a> {
 
     /// Copies the records of a file, except for its `skipped` first events and earlier details.
     fn file(&mut self, file: usize, skipped: usize) -> Result<(), ReplayError> {
-        let (history, span) = (self.history, &self.history.spans[file]);
+        let (history, span) = (self.history, &self.history.spans()[file]);
         for (index, record) in history.records(file) {
             match record {
-                Record::Event(event) if index >= skipped && event.time() >= self.since => {
+                Record::Event(event) if index >= skipped && event.at >= self.since => {
                     self.event(event)?;
                 }
                 // The names and addresses of users are not for sharing.
@@ -176,11 +176,11 @@ impl<'a> Copier<'a> {
             let open = detail::open_alerts(&state.nflog);
             state.alerts.retain(|it| self.hashes.contains(&it.hash) || open.contains(&it.hash));
             self.hashes.extend(state.alerts.iter().map(|alert| alert.hash));
-            let known = self.history.alerts.iter().map(|(labels, _)| (labels.nflog_hash(), labels));
+            let known = self.history.label_sets().map(|labels| (labels.nflog_hash(), labels));
             let included = known.filter(|(hash, _)| self.hashes.contains(hash)).collect();
             state.reduce_log(&included, false);
             let stored: BTreeSet<u64> = state.alerts.iter().map(|alert| alert.hash).collect();
-            for (index, (labels, _)) in (0..).zip(&self.history.alerts) {
+            for (index, labels) in self.history.alerts() {
                 if stored.contains(&labels.nflog_hash()) {
                     let (alert, hash) =
                         recorded_alert(self.history, self.aliases, index, Text::default(), now);
@@ -207,7 +207,7 @@ impl<'a> Copier<'a> {
         let (mut run, mut config) = (Default::default(), None);
         let mut members = BTreeSet::new();
         for event in earlier {
-            match event.what {
+            match event.kind {
                 EventKind::Run(version, flags, _) => run = [version, flags],
                 EventKind::Config(hash, text) => config = Some((hash, text)),
                 EventKind::Member(name, true) => _ = members.insert(history.text(name)),
@@ -232,37 +232,32 @@ impl<'a> Copier<'a> {
     }
 
     fn event(&mut self, event: &Event) -> Result<(), ReplayError> {
-        let (history, aliases, now) = (self.history, self.aliases, event.time());
-        let at = Timestamp::from_micros;
+        let (history, aliases, now) = (self.history, self.aliases, event.at);
         let writer = self.writer();
-        writer.late(Duration::from_micros(event.late));
-        match event.what {
-            EventKind::Fires { alert, words, starts_at, is_known } => {
-                let (alert, hash) = recorded_alert(history, aliases, alert, words, at(starts_at));
+        writer.late(event.late());
+        match event.kind {
+            EventKind::Fires { alert, annotations, starts_at, is_known } => {
+                let (alert, hash) = recorded_alert(history, aliases, alert, annotations, starts_at);
                 writer.fires(now, &alert, hash, is_known);
                 writer.reworded(now, hash, &alert.annotations);
             }
             EventKind::Ends { alert, ended_at, how } => {
                 // Its start, if it matters, is in a detail before it.
                 let (alert, hash) =
-                    recorded_alert(history, aliases, alert, Text::default(), at(ended_at));
+                    recorded_alert(history, aliases, alert, Text::default(), ended_at);
                 match how {
                     Resolution::Again => writer.ends_again(now, &alert, hash),
                     Resolution::Said | Resolution::Silent => {
-                        writer.ends(now, hash, at(ended_at), how == Resolution::Said)
+                        writer.ends(now, hash, ended_at, how == Resolution::Said)
                     }
                 }
             }
-            EventKind::Told(index) => {
-                write_notification(writer, aliases, now, history, &history.told[index as usize])
+            EventKind::Notification(index) => {
+                write_notification(writer, aliases, now, history, history.notification(index))
             }
             EventKind::Silence(index, is_known) => {
                 let change = if is_known { Change::Known } else { Change::Set };
-                writer.silence(
-                    now,
-                    &clean_silence(&history.silences[index as usize], aliases),
-                    change,
-                );
+                writer.silence(now, &clean_silence(history.silence(index), aliases), change);
             }
             EventKind::Config(hash, text) => self.config(now, hash, text)?,
             EventKind::Member(name, is_there) => writer.member(now, &history.text(name), is_there),
@@ -271,7 +266,7 @@ impl<'a> Copier<'a> {
             }
             EventKind::Clock(by) => writer.clock_set(now, by),
             EventKind::Whole(file) => {
-                let begun = &history.begun[file as usize];
+                let begun = history.begun(file as usize);
                 begun
                     .nflog
                     .iter()
@@ -335,34 +330,29 @@ fn write_notification(
         writer.alert(&alert, hash);
         alerts.push((hash, *is_resolved));
     }
-    let words = NotificationFields {
-        receiver: &history.text(notification.receiver),
-        integration: &history.text(notification.integration),
-        group_key: &aliases.group_key(&history.text(notification.group_key)),
-        reason: &history.text(notification.reason),
-        error: &clean_error(&history.text(notification.error)),
-        attempts: notification.attempts,
-        took_us: notification.took_us,
-    };
     if notification.outcome != Outcome::default() {
         writer.detail(now, &Detail::Outcome(notification.outcome));
     }
-    writer.notified(now, &words, alerts.into_iter());
+    history.with_fields(notification, |fields| {
+        let (group_key, error) = (&aliases.group_key(fields.group_key), &clean_error(fields.error));
+        let fields = NotificationFields { group_key, error, ..fields };
+        writer.notified(now, &fields, alerts.into_iter());
+    });
 }
 
 /// Returns an alert that starts and ends at `time`, with its hash in the notification log.
 fn recorded_alert(
     history: &RecordedHistory,
     aliases: &Aliases,
-    index: u32,
+    index: AlertIndex,
     annotations: Text,
     time: Timestamp,
 ) -> (Alert, u64) {
-    let (labels, generator_url) = &history.alerts[index as usize];
+    let labels = history.labels(index);
     let alert = Alert {
         labels: labels.clone(),
         annotations: history.annotation_set(annotations),
-        generator_url: history.text(*generator_url).into(),
+        generator_url: history.generator_url(index).into(),
         starts_at: Stamp::utc(time),
         ends_at: Stamp::utc(time),
         updated_at: time,

@@ -5,9 +5,11 @@ use alloc::{collections::BTreeMap, string::ToString as _, vec::Vec};
 use campana_base::time::{Timestamp, zone::LocalZone};
 use campana_config::Config;
 use campana_labels::Labels;
-use campana_model::{decision_log::IntegrationId, nflog::Reason};
+use campana_model::decision_log::IntegrationId;
 use campana_snapshot::{compared::Counts, noise::Clock};
-use campana_storage::history::{EventKind, NotificationRecord, RecordedHistory, ReplayInput};
+use campana_storage::history::{
+    EventKind, NotificationReason, NotificationRecord, RecordedHistory, ReplayInput,
+};
 
 use super::past::Slot;
 
@@ -98,19 +100,23 @@ impl Tally {
 
     /// Adds the next part of the run's history.
     pub(super) fn add(&mut self, history: &RecordedHistory) {
-        let labels = |alert: u32| &history.alerts[alert as usize].0;
-        for event in &history.events {
-            match event.what {
+        for event in history.events() {
+            match event.kind {
                 EventKind::Fires { alert, starts_at, .. } => {
-                    self.fires(labels(alert), starts_at, event.at).ended_at = None;
+                    self.fires(
+                        history.labels(alert),
+                        starts_at.as_micros(),
+                        event.at.as_micros(),
+                    )
+                    .ended_at = None;
                 }
                 EventKind::Ends { alert, ended_at, .. } => {
-                    if let Some(episode) = self.latest(labels(alert)) {
-                        episode.ended_at.get_or_insert(ended_at);
+                    if let Some(episode) = self.latest(history.labels(alert)) {
+                        episode.ended_at.get_or_insert(ended_at.as_micros());
                     }
                 }
-                EventKind::Told(index) => {
-                    self.add_notification(history, &history.told[index as usize], event.at)
+                EventKind::Notification(index) => {
+                    self.add_notification(history, history.notification(index), event.at)
                 }
                 _ => {}
             }
@@ -119,10 +125,8 @@ impl Tally {
 
     /// Adds only the notifications of a history.
     pub(super) fn add_notifications(&mut self, history: &RecordedHistory) {
-        for event in &history.events {
-            if let EventKind::Told(index) = event.what {
-                self.add_notification(history, &history.told[index as usize], event.at);
-            }
+        for (at, notification) in history.notifications() {
+            self.add_notification(history, notification, at);
         }
     }
 
@@ -158,10 +162,11 @@ impl Tally {
         &mut self,
         history: &RecordedHistory,
         notification: &NotificationRecord,
-        at: i64,
+        time: Timestamp,
     ) {
-        let is_repeat = history.text(notification.reason) == Reason::RepeatIntervalElapsed.as_str();
-        if !notification.error.is_empty() || at > self.until && is_repeat {
+        let at = time.as_micros();
+        let is_repeat = history.reason(notification) == NotificationReason::Repeat;
+        if !notification.is_delivered() || at > self.until && is_repeat {
             return;
         }
         let slot = self.slot((
@@ -171,7 +176,7 @@ impl Tally {
         if at >= self.since {
             self.in_period[slot] += u64::from(at <= self.until);
             let counts = &mut self.slots[slot].1;
-            if self.clock.is_night(Timestamp::from_micros(at)) {
+            if self.clock.is_night(time) {
                 counts.night += 1;
             } else {
                 counts.day += 1;
@@ -179,7 +184,7 @@ impl Tally {
         }
         // An alert that was due is delivered as firing even after it has resolved.
         for (alert, is_resolved) in history.notified_alerts(notification) {
-            if let Some(episode) = self.latest(&history.alerts[*alert as usize].0) {
+            if let Some(episode) = self.latest(history.labels(*alert)) {
                 episode.receive(slot, at, *is_resolved);
             }
         }

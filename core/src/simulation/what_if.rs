@@ -104,7 +104,7 @@ impl Job {
         // Nothing is known after the last record, so receivers are assumed to work from then on.
         script.failures.iter_mut().for_each(|it| it.until = it.until.min(replay_input.ends));
         let (recorded, mut notes) = recorded::measure(history, replay_input, period);
-        notes.extend(history.problems.iter().cloned());
+        notes.extend(history.read_errors().iter().cloned());
         let config = Arc::new(candidate.config.in_zone(&replay_input.local_zone()));
         if config.extensions().file.as_deref() == Some(SERVER_EXTENSIONS) {
             notes.push("no extensions file was given, so the server's extensions are kept".into());

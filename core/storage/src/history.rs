@@ -48,7 +48,10 @@ pub use self::{
     format::{Change, HEADER, Lifecycle, Resolution, TICK, VERSION, header},
     print::{episode_json, event_json, gaps_json, time_json},
     query::HistoryFilter,
-    read::{Event, EventKind, NotificationRecord, Record, RecordedHistory, Text},
+    read::{
+        AlertIndex, Event, EventKind, NotificationIndex, NotificationReason, NotificationRecord,
+        PerAlert, Record, RecordedHistory, SilenceIndex, Text,
+    },
     replay_input::{
         Delivery, KEEPS_MUTED_RESOLUTIONS, Outage, ReplayInput, Step, TimedStep, local_zone,
     },

@@ -24,8 +24,8 @@ use campana_model::on_call::{parse_printed_time, typed_time::parse_local};
 use campana_snapshot::noise::Clock;
 use campana_storage::{
     history::{
-        Gap, HEADER, HistoryFilter, Mute, MuteSource, RecordedHistory, audit::AuditRecord, bundle,
-        files_until, on_call::AnyEvent,
+        AlertIndex, Gap, HEADER, HistoryFilter, Mute, MuteSource, RecordedHistory,
+        audit::AuditRecord, bundle, files_until, on_call::AnyEvent,
     },
     persist::LazyFile,
 };
@@ -125,7 +125,7 @@ pub(crate) fn read_period(
     if session.optional("history").is_some() {
         history.end_at_last_record();
     }
-    history.problems.iter().for_each(|problem| session.warn(problem));
+    history.read_errors().iter().for_each(|problem| session.warn(problem));
     Ok(history)
 }
 
@@ -177,8 +177,7 @@ impl Entry<'_> {
 #[derive(Default)]
 struct Mutes {
     recorded: Vec<Mute>,
-    /// Each has the index of its alert.
-    current: Vec<(u32, MuteSource)>,
+    current: Vec<(AlertIndex, MuteSource)>,
 }
 
 /// Returns the entries that the query and `--user` select, oldest first.
@@ -194,7 +193,7 @@ fn entries<'a>(
     }
     let matchers = Vec::from_iter(query.matchers.iter().map(ToString::to_string));
     filters::check_labels(session, &matchers, |name| {
-        history.alerts.iter().any(|(labels, _)| labels.get(name).is_some() && query.matches(labels))
+        history.label_sets().any(|labels| labels.get(name).is_some() && query.matches(labels))
     });
     let trail = history.audit_trail(query);
     filters::check_name(session, "user", trail.iter().filter_map(|it| it.1.user.as_deref()));
@@ -237,8 +236,9 @@ pub(crate) fn export(session: &Session) -> Result<(), Failure> {
     let history = read_period(session, query.since, query.until)?;
     gaps(&history, query.since, query.until).iter().for_each(|gap| session.warn(gap.describe()));
     if let Some(pattern) = &query.receiver {
-        let names =
-            BTreeSet::from_iter(history.told.iter().flat_map(|it| history.receivers_of(it)));
+        let names = BTreeSet::from_iter(
+            history.notifications().map(|(_, sent)| sent).flat_map(|it| history.receivers_of(it)),
+        );
         if !names.iter().any(|it| pattern.is_match(it.as_bytes())) {
             filters::unknown(session, "receiver", names.iter().map(|it| &**it).collect());
         }

@@ -27,7 +27,8 @@ use campana_model::{
 };
 use campana_sim_world::scenario::{check::Notification, notation, simulated, time::duration_text};
 use campana_storage::history::{
-    EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, ReplayInput, Step, replay_input,
+    AlertIndex, EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, ReplayInput, Step,
+    replay_input,
 };
 use campana_yaml::{Out, emit::Key};
 use serde_json::Value;
@@ -115,20 +116,21 @@ struct Generated {
 struct Delivered {
     count: usize,
     /// The selected alerts that each receiver got as firing.
-    firing: BTreeMap<String, BTreeSet<u32>>,
+    firing: BTreeMap<String, BTreeSet<AlertIndex>>,
 }
 
 impl Delivered {
     fn of(history: &RecordedHistory, query: &HistoryFilter) -> Self {
         let mut all = Self::default();
         for event in history.select(query) {
-            let EventKind::Told(index) = event.what else { continue };
-            let notification = &history.told[index as usize];
-            if notification.error.is_empty() {
+            let EventKind::Notification(index) = event.kind else { continue };
+            let notification = history.notification(index);
+            if notification.is_delivered() {
                 all.count += 1;
-                let firing = history.notified_alerts(notification).iter().filter(|it| !it.1);
-                let firing = firing.map(|it| it.0);
-                let selected = firing.filter(|it| query.matches(&history.alerts[*it as usize].0));
+                let alerts = history.notified_alerts(notification).iter();
+                let firing =
+                    alerts.filter_map(|(alert, is_resolved)| (!is_resolved).then_some(*alert));
+                let selected = firing.filter(|alert| query.matches(history.labels(*alert)));
                 let receiver = history.text(notification.receiver).into_owned();
                 all.firing.entry(receiver).or_default().extend(selected);
             }
@@ -335,7 +337,7 @@ impl Incident {
         let period = HistoryFilter { since: self.begins, until, ..HistoryFilter::default() };
         let own = BTreeSet::from_iter(self.labels().map(|it| it.nflog_hash()));
         for event in history.escalation_events(&period) {
-            let all = event.alerts.iter().map(|it| &history.alerts[*it as usize].0);
+            let all = event.alerts.iter().map(|it| history.labels(*it));
             let all = all.filter(|it| own.contains(&it.nflog_hash()));
             let escalated = |labels: &Labels| {
                 IncidentEvent::Escalated(labels.clone(), event.escalation.clone())

@@ -145,8 +145,8 @@ fn from_server(
 /// Returns the configuration that was active at a time.
 fn config_at(history: &RecordedHistory, time: Timestamp) -> Result<Option<Config>, Failure> {
     let (mut config, mut flags) = (None, Text::default());
-    for event in history.events.iter().filter(|event| event.time() <= time) {
-        match event.what {
+    for event in history.events().iter().filter(|event| event.at <= time) {
+        match event.kind {
             EventKind::Config(_, text) => config = Some((text, flags)),
             EventKind::Run(_, text, _) => flags = text,
             _ => {}

@@ -60,7 +60,7 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
 
 /// Returns the configuration that was recorded last.
 fn last_config(history: &RecordedHistory) -> Option<Cow<'_, str>> {
-    history.events.iter().rev().find_map(|event| match event.what {
+    history.events().iter().rev().find_map(|event| match event.kind {
         EventKind::Config(_, text) => Some(history.text(text)),
         _ => None,
     })
@@ -99,7 +99,7 @@ fn obstacle(
         let since = session.text("since");
         Some(format!("history covers less than half of --since={since}; shorten it, or {HINT}"))
     } else {
-        (!history.problems.is_empty()).then(|| format!("a history file is damaged; {HINT}"))
+        (!history.read_errors().is_empty()).then(|| format!("a history file is damaged; {HINT}"))
     }
 }
 

@@ -104,7 +104,7 @@ impl Storm {
         run.play_until(begin + Duration::from_secs(60));
         let (view, files) = (run.engine.snapshot().view(), Vec::from_iter(run.world.0));
         let history = RecordedHistory::read(files.clone());
-        assert_eq!((history.alerts.len(), history.silences.len()), (alerts, alerts / 10));
+        assert_eq!((history.alerts().len(), history.silences().len()), (alerts, alerts / 10));
         Self { view, files, now: run.now.wall, reader: Reader::new() }
     }
 
@@ -118,6 +118,6 @@ impl Storm {
         let history = RecordedHistory::read(self.files.clone());
         let query = HistoryFilter { matchers, limit: usize::MAX, ..HistoryFilter::default() };
         black_box(history.select_any(&query));
-        assert_eq!(history.select_mutes(&query).len(), history.silences.len());
+        assert_eq!(history.select_mutes(&query).len(), history.silences().len());
     }
 }

@@ -10,9 +10,9 @@ use core::time::Duration;
 
 use campana_base::time::{Timestamp, duration::format_prometheus};
 use campana_config::Config;
-use campana_model::nflog::Reason;
 use campana_storage::history::{
-    EventKind, HistoryFilter, NotificationRecord, RecordedHistory, on_call::AcknowledgementEvent,
+    AlertIndex, EventKind, HistoryFilter, NotificationReason, NotificationRecord, RecordedHistory,
+    on_call::AcknowledgementEvent,
 };
 
 use super::{
@@ -35,11 +35,11 @@ pub struct PersonRow {
 }
 
 /// For each alert, when each person was first paged since it began or was last acknowledged.
-type Unanswered<'a> = BTreeMap<u32, BTreeMap<&'a Arc<str>, Timestamp>>;
+type Unanswered<'a> = BTreeMap<AlertIndex, BTreeMap<&'a Arc<str>, Timestamp>>;
 
 /// Returns whether a notification was delivered, and for more than a partial recovery.
 pub(super) fn is_page(history: &RecordedHistory, sent: &NotificationRecord) -> bool {
-    sent.error.is_empty() && history.text(sent.reason) != Reason::SomeAlertsResolved.as_str()
+    sent.is_delivered() && history.reason(sent) != NotificationReason::PartialRecovery
 }
 
 impl PersonRow {
@@ -67,7 +67,7 @@ impl Report {
         self,
         history: &RecordedHistory,
         config: Option<&Config>,
-        is_chosen: &dyn Fn(u32) -> bool,
+        is_chosen: &dyn Fn(AlertIndex) -> bool,
         is_counted: &dyn Fn(&NotificationRecord) -> bool,
     ) -> Self {
         let ((since, until), mut owners) = (self.period, Owners::default());
@@ -103,7 +103,7 @@ impl Report {
         history: &RecordedHistory,
         mut owners: Owners,
         config: Option<&Config>,
-        is_chosen: &dyn Fn(u32) -> bool,
+        is_chosen: &dyn Fn(AlertIndex) -> bool,
         is_counted: &dyn Fn(&NotificationRecord) -> bool,
     ) -> Self {
         let (since, until) = self.period;
@@ -119,23 +119,24 @@ impl Report {
         let answers = history.acknowledgement_events(&filter).into_iter();
         let mut answers = answers.filter(|it| !it.is_expiry).peekable();
         let (mut unanswered, lost) = (Unanswered::new(), lost_notifications(history));
-        for event in history.events.iter().filter(|it| it.time() <= until) {
-            let at = event.time();
+        for event in history.events().iter().filter(|event| event.at <= until) {
+            let at = event.at;
             while let Some(answer) = answers.next_if(|it| it.at < at) {
                 self.count_answer(&answer, &mut unanswered);
             }
-            if let EventKind::Ends { alert, .. } = event.what {
+            if let EventKind::Ends { alert, .. } = event.kind {
                 unanswered.remove(&alert);
             }
-            let EventKind::Told(index) = event.what else { continue };
-            let sent = &history.told[index as usize];
+            let EventKind::Notification(index) = event.kind else { continue };
+            let sent = history.notification(index);
             let owner = owners.get(&history.text(sent.receiver), at);
             let is_page = is_page(history, sent) && is_counted(sent) && !lost.contains(&index);
             let Some(Owner { name: person, location }) = owner.filter(|_| is_page) else {
                 continue;
             };
             let alerts = history.notified_alerts(sent).iter();
-            let mut firing = alerts.filter(|it| !it.1 && is_chosen(it.0)).peekable();
+            let mut firing =
+                alerts.filter(|(alert, is_resolved)| !is_resolved && is_chosen(*alert)).peekable();
             if at >= since && firing.peek().is_some() {
                 let row = self.people.entry(person.clone()).or_default();
                 row.pages += 1;

@@ -20,7 +20,7 @@ use campana_model::{
     page_label::page_id,
 };
 use campana_storage::history::{
-    EventKind, Gap, RecordedHistory, Resolution, gaps_json,
+    AlertIndex, EventKind, Gap, RecordedHistory, Resolution, gaps_json,
     merge::{merge, shared_gaps},
     time_json,
 };
@@ -61,7 +61,7 @@ struct ShiftRow {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Firing<'a> {
     /// An alert, and how often it has resolved before.
-    OfAlert(u32, usize),
+    OfAlert(AlertIndex, usize),
     /// A page by hand with all of its copies, by its ID.
     ByHand(&'a str),
 }
@@ -91,7 +91,7 @@ impl ShiftReport {
         let merged = (members.len() > 1).then(|| merge(members, period.end));
         let history = merged.as_ref().or(members.first()).expect("there is at least one member");
         count_firings(&mut rows, history, &owners, &schedules);
-        let unread = members.iter().flat_map(|member| member.problems.iter().cloned());
+        let unread = members.iter().flat_map(|member| member.read_errors().iter().cloned());
         let notes = unread.chain(unknown_note(unknown.length())).collect();
         let gaps = shared_gaps(members, period.start, period.end);
         Self { period, clock: clock.clone(), rows, gaps, notes }
@@ -231,18 +231,18 @@ fn count_firings(
     for (index, row) in rows.iter().enumerate() {
         by_person.entry(row.person.clone()).or_default().push(index);
     }
-    let (mut resolutions, mut counted) = (BTreeMap::<u32, usize>::new(), BTreeSet::new());
+    let (mut resolutions, mut counted) = (BTreeMap::<AlertIndex, usize>::new(), BTreeSet::new());
     let lost = lost_notifications(history);
-    for event in &history.events {
-        let (at, id) = match event.what {
-            EventKind::Told(id) if !lost.contains(&id) => (event.time(), id),
+    for event in history.events() {
+        let (at, id) = match event.kind {
+            EventKind::Notification(id) if !lost.contains(&id) => (event.at, id),
             EventKind::Ends { alert, how, .. } if how != Resolution::Again => {
                 *resolutions.entry(alert).or_default() += 1;
                 continue;
             }
             _ => continue,
         };
-        let sent = &history.told[id as usize];
+        let sent = history.notification(id);
         let duty = history.duty(sent);
         let owner = || Some(&owners.get(&history.text(sent.receiver), at)?.name);
         let person = duty.and_then(|duty| duty.person.as_ref()).or_else(owner);
@@ -256,7 +256,7 @@ fn count_firings(
         for &(alert, _) in
             history.notified_alerts(sent).iter().filter(|(_, is_resolved)| !is_resolved)
         {
-            let firing = match page_id(&history.alerts[alert as usize].0) {
+            let firing = match page_id(history.labels(alert)) {
                 Some(id) => Firing::ByHand(id),
                 None => Firing::OfAlert(alert, resolutions.get(&alert).copied().unwrap_or(0)),
             };

@@ -24,7 +24,7 @@ fn history(rig: &Rig) -> RecordedHistory {
 
 fn kinds(history: &RecordedHistory) -> Vec<&'static str> {
     let history_filter = HistoryFilter { limit: 100, ..HistoryFilter::default() };
-    history.select(&history_filter).into_iter().map(|event| event.what.kind()).collect()
+    history.select(&history_filter).into_iter().map(|event| event.kind.name()).collect()
 }
 
 #[test]
@@ -40,15 +40,15 @@ fn an_alerts_lifecycle_is_recorded() {
     rig.post(&[("alertname", "A"), ("team", "db")], Some(4000));
     rig.until(20_000);
     let history = history(&rig);
-    assert_eq!(history.problems, [""; 0]);
+    assert_eq!(history.read_errors(), [""; 0]);
     let notified = ["start", "configuration", "firing", "notification", "resolved", "notification"];
     assert_eq!(kinds(&history), notified);
-    let problems = history.problems(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
+    let problems = history.episodes(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
     let [problem] = &problems[..] else { panic!("{problems:?}") };
-    let (labels, _) = &history.alerts[problem.alert as usize];
+    let labels = history.labels(problem.alert);
     assert_eq!(labels.get("team"), Some("db"));
-    assert_eq!(problem.ended_at, Some(at(4000).wall.as_nanos() / 1000));
-    assert_eq!(problem.told.len(), 2, "the firing and the resolved notification");
+    assert_eq!(problem.ended_at, Some(at(4000).wall));
+    assert_eq!(problem.delivered.len(), 2, "the firing and the resolved notification");
 }
 
 #[test]
@@ -62,10 +62,10 @@ fn a_new_file_starts_with_the_current_state_and_old_files_are_removed() {
     let (_, last) = rig.world.records.last_key_value().expect("just seen");
     let history = RecordedHistory::read(vec![("x".into(), last.clone())]);
     let is_known = |event: &&campana_storage::history::Event| {
-        matches!(event.what, EventKind::Fires { is_known: true, .. })
+        matches!(event.kind, EventKind::Fires { is_known: true, .. })
     };
-    assert_eq!(history.events.iter().filter(is_known).count(), 1);
-    assert_eq!((history.begun[0].nflog.len(), history.begun[0].groups.len()), (1, 1));
+    assert_eq!(history.events().iter().filter(is_known).count(), 1);
+    assert_eq!((history.begun(0).nflog.len(), history.begun(0).groups.len()), (1, 1));
 }
 
 #[test]
@@ -114,8 +114,8 @@ fn a_new_file_starts_some_time_after_an_encoding_job_panicked() {
     let (_, last) = rig.world.records.last_key_value().expect("there are files");
     assert_eq!(rig.world.records.len(), 2, "files");
     let last = RecordedHistory::read(vec![("x".into(), last.clone())]);
-    assert_eq!(last.problems, [""; 0]);
-    assert_eq!(last.alerts.len(), 60, "the file has the initial state and later alerts");
+    assert_eq!(last.read_errors(), [""; 0]);
+    assert_eq!(last.alerts().len(), 60, "the file has the initial state and later alerts");
     let gaps = history(&rig).gaps(at(0).wall, at(620_000).wall);
     let [gap] = gaps[..] else { panic!("{gaps:?}") };
     assert_eq!(gap.cause, campana_storage::history::GapCause::Unwritten);
@@ -132,12 +132,12 @@ fn a_torn_write_loses_only_the_last_block() {
     let (name, bytes) = rig.world.records.first_key_value().expect("written");
     let whole = kinds(&history(&rig)).len();
     let cut = RecordedHistory::read(vec![(name.clone(), bytes[..bytes.len() - 3].to_vec())]);
-    assert_eq!(cut.problems, [""; 0]);
+    assert_eq!(cut.read_errors(), [""; 0]);
     assert!((1..whole).contains(&kinds(&cut).len()));
     let mut bad = bytes.clone();
     bad[40] ^= 1;
     let bad = RecordedHistory::read(vec![(name.clone(), bad)]);
-    assert_eq!(bad.problems.len(), 1, "{:?}", bad.problems);
+    assert_eq!(bad.read_errors().len(), 1, "{:?}", bad.read_errors());
 }
 
 #[test]
@@ -148,12 +148,12 @@ fn an_episode_lists_its_silences() {
     let id = muting::silence(&mut rig, "A", 60_000);
     rig.until(5000);
     let history = history(&rig);
-    let problems = history.problems(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
+    let problems = history.episodes(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
     let named: Vec<(&str, Vec<&str>)> = problems
         .iter()
         .map(|problem| {
-            let (labels, _) = &history.alerts[problem.alert as usize];
-            let silences = problem.silences.iter().map(|it| &*history.silences[*it as usize].id.0);
+            let labels = history.labels(problem.alert);
+            let silences = problem.silences.iter().map(|it| &*history.silence(*it).id.0);
             (labels.get("alertname").unwrap_or_default(), silences.collect())
         })
         .collect();
@@ -175,7 +175,7 @@ fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
     rig.post(&[("alertname", "Forth")], valid);
     rig.until(30_000);
     let history = history(&rig);
-    assert_eq!(history.alerts[0].0.get("alertname"), Some(odd));
+    assert_eq!(history.label_sets().next().and_then(|labels| labels.get("alertname")), Some(odd));
     let ends = rig.now.wall;
     let script = Script::new(&history, (Timestamp::ZERO, ends), Purpose::Compare)
         .expect("the history has a start");
@@ -200,7 +200,7 @@ fn files_of_newer_versions_are_reported() {
     file[8] = 2;
     let history = RecordedHistory::read(vec![("campana.history.00000001".into(), file)]);
     assert_eq!(
-        history.problems,
+        history.read_errors(),
         ["campana.history.00000001: a newer version of campana wrote the file; use that version"]
     );
 }

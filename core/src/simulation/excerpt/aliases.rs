@@ -56,7 +56,7 @@ impl Aliases {
         included: &BTreeSet<u64>,
     ) -> Result<Self, ReplayError> {
         let mut aliases = Self::default();
-        let alerts = || history.alerts.iter().map(|(labels, _)| labels);
+        let alerts = || history.label_sets();
         for (_, value) in alerts().flat_map(Labels::iter) {
             replace_urls(value, |url| {
                 let number = aliases.urls.len() + 1;
@@ -75,8 +75,8 @@ impl Aliases {
             }
         }
         let (mut flags, mut seen) = (String::new(), BTreeSet::new());
-        for event in &history.events {
-            match event.what {
+        for event in history.events() {
+            match event.kind {
                 EventKind::Run(_, recorded, _) => flags = history.text(recorded).into(),
                 EventKind::Config(_, text) if seen.insert(history.text(text)) => {
                     let old = shareable(&history.text(text))?;

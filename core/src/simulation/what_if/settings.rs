@@ -24,7 +24,7 @@ pub(super) fn notes(history: &RecordedHistory, candidate: &Config) -> Vec<String
         notes
             .push("access gives no client the permission post: ALL ALERTS WOULD BE REFUSED".into());
     }
-    let last = history.events.iter().rev().find_map(|event| match event.what {
+    let last = history.events().iter().rev().find_map(|event| match event.kind {
         EventKind::Config(hash, text) => Some((hash, history.text(text))),
         _ => None,
     });

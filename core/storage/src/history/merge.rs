@@ -14,8 +14,7 @@ use campana_model::{alert::Alert, silence::Silence};
 
 use self::{firings::Firing, notifications::Notification};
 use super::{
-    Change, Event, Gap, Lifecycle, NotificationFields, RecordedHistory, Writer, detail::Detail,
-    header, periods::Periods,
+    Change, Gap, Lifecycle, RecordedHistory, Writer, detail::Detail, header, periods::Periods,
 };
 
 /// A record of the merged history.
@@ -28,7 +27,8 @@ enum Merged<'a> {
 
 /// Merges the records up to a time.
 pub fn merge(members: &[RecordedHistory], until: Timestamp) -> RecordedHistory {
-    let first_times = members.iter().filter_map(|member| member.events.first().map(Event::time));
+    let first_times =
+        members.iter().filter_map(|member| member.events.first().map(|event| event.at));
     let began = first_times.min().unwrap_or(until);
     let (firings, mut records) = (firings::merge(members, until), Vec::new());
     for firing in &firings {
@@ -51,7 +51,7 @@ pub fn merge(members: &[RecordedHistory], until: Timestamp) -> RecordedHistory {
         bytes.extend(writer.take());
     }
     let mut merged = RecordedHistory::read([(String::from("merged history"), bytes)].into());
-    merged.problems.extend(members.iter().flat_map(|member| member.problems.iter().cloned()));
+    merged.read_errors.extend(members.iter().flat_map(|member| member.read_errors.iter().cloned()));
     merged
 }
 
@@ -85,7 +85,9 @@ fn acknowledgements(members: &[RecordedHistory]) -> impl Iterator<Item = (Timest
 
 /// Returns the last version of each silence.
 fn silences(members: &[RecordedHistory]) -> impl Iterator<Item = &Silence> {
-    let mut versions = Vec::from_iter(members.iter().flat_map(|member| &member.silences));
+    let mut versions = Vec::from_iter(
+        members.iter().flat_map(|member| member.silences().map(|(_, silence)| silence)),
+    );
     versions.sort_by_key(|silence| silence.updated_at);
     BTreeMap::from_iter(versions.into_iter().map(|silence| (&*silence.id.0, silence))).into_values()
 }
@@ -101,23 +103,14 @@ fn write(writer: &mut Writer, at: Timestamp, record: &Merged<'_>) {
         Merged::Notification(Notification { history, record: sent, .. }) => {
             let mut alerts = Vec::new();
             for (index, is_resolved) in history.notified_alerts(sent) {
-                let (labels, _) = &history.alerts[*index as usize];
+                let labels = history.labels(*index);
                 writer.alert(&alert(labels, at), labels.nflog_hash());
                 alerts.push((labels.nflog_hash(), *is_resolved));
             }
-            let fields = NotificationFields {
-                receiver: &history.text(sent.receiver),
-                integration: &history.text(sent.integration),
-                group_key: &history.text(sent.group_key),
-                reason: &history.text(sent.reason),
-                error: &history.text(sent.error),
-                attempts: sent.attempts,
-                took_us: sent.took_us,
-            };
             if let Some(duty) = history.duty(sent) {
                 writer.detail(at, &Detail::Duty(duty.clone()));
             }
-            writer.notified(at, &fields, alerts.into_iter());
+            history.with_fields(sent, |fields| writer.notified(at, &fields, alerts.into_iter()));
         }
         Merged::Acknowledgement(detail) => writer.detail(at, detail),
     }

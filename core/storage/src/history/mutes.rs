@@ -10,7 +10,7 @@ use alloc::{
 use campana_base::time::Timestamp;
 
 use super::{
-    EventKind, HistoryFilter, Record, RecordedHistory,
+    AlertIndex, EventKind, HistoryFilter, Record, RecordedHistory, SilenceIndex,
     detail::{Detail, MuteCause},
 };
 
@@ -20,8 +20,8 @@ use super::{
 pub struct Mute {
     /// When the mute began, or when a flush found it.
     pub at: Timestamp,
-    /// The alert's index in [`RecordedHistory::alerts`].
-    pub alert: u32,
+    /// The alert.
+    pub alert: AlertIndex,
     /// What muted it.
     pub source: MuteSource,
 }
@@ -30,8 +30,8 @@ pub struct Mute {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MuteSource {
-    /// A silence, by its index in [`RecordedHistory::silences`].
-    Silence(u32),
+    /// A silence, by its last version.
+    Silence(SilenceIndex),
     /// Anything else.
     Other(MuteCause),
 }
@@ -123,9 +123,9 @@ impl RecordedHistory {
         let until = until.min(self.spans.last().map_or(until, |file| file.last));
         let mut all = Vec::new();
         for (episode, recorded_at) in self.recorded_episodes(query) {
-            let ended_at = episode.ended_at.map_or(Timestamp::MAX, Timestamp::from_micros);
+            let ended_at = episode.ended_at.unwrap_or(Timestamp::MAX);
             for index in episode.silences {
-                let silence = &self.silences[index as usize];
+                let silence = self.silence(index);
                 let at = silence.starts_at.max(recorded_at);
                 let is_in_period =
                     at <= until && at.max(query.since) < silence.ends_at.min(ended_at);
@@ -140,7 +140,7 @@ impl RecordedHistory {
     /// fire. The end of a mute is not recorded, but a delivered notification shows it.
     fn lasting_mutes(&self, time: Timestamp) -> BTreeMap<u64, BTreeMap<&MuteCause, Timestamp>> {
         let mut lasting = BTreeMap::<u64, BTreeMap<_, _>>::new();
-        let hash_of = |alert: u32| self.alerts[alert as usize].0.nflog_hash();
+        let hash_of = |alert: AlertIndex| self.labels(alert).nflog_hash();
         for (_, record) in (0..self.file_count()).flat_map(|file| self.records(file)) {
             match record {
                 Record::Detail(at, Detail::Muted(cause, hashes)) if at < time => {
@@ -148,11 +148,13 @@ impl RecordedHistory {
                         lasting.entry(*hash).or_default().insert(cause, at);
                     }
                 }
-                Record::Event(event) if event.time() < time && !lasting.is_empty() => {
-                    match event.what {
+                Record::Event(event) if event.at < time && !lasting.is_empty() => {
+                    match event.kind {
                         EventKind::Ends { alert, .. } => _ = lasting.remove(&hash_of(alert)),
-                        EventKind::Told(index) if self.told[index as usize].error.is_empty() => {
-                            let sent = &self.told[index as usize];
+                        EventKind::Notification(index)
+                            if self.notification(index).is_delivered() =>
+                        {
+                            let sent = self.notification(index);
                             let receivers = Vec::from_iter(self.receivers_of(sent));
                             let is_other = |name: &str| receivers.iter().all(|own| own != name);
                             for (alert, _) in self.notified_alerts(sent) {

@@ -20,7 +20,7 @@ use campana_model::{
 };
 
 use super::{
-    Event, HistoryFilter, PageChange, PageUpdate, Record, RecordedHistory,
+    AlertIndex, Event, HistoryFilter, PageChange, PageUpdate, Record, RecordedHistory,
     detail::{CoverageChange, Detail, IgnoredReply},
     event_json, print,
     search::contains_words,
@@ -60,8 +60,8 @@ pub struct AcknowledgementEvent {
     pub acknowledgement: Acknowledgement,
     /// Whether somebody ended it early.
     pub is_expiry: bool,
-    /// Its alerts that the query selects, by their indexes in [`RecordedHistory::alerts`].
-    pub alerts: Vec<u32>,
+    /// Its alerts that the query selects.
+    pub alerts: Vec<AlertIndex>,
 }
 
 /// An acknowledgement ended for some of its alerts without anybody expiring it, or covers them
@@ -74,8 +74,8 @@ pub struct CoverageEvent {
     pub id: Arc<str>,
     /// Its author.
     pub created_by: Arc<str>,
-    /// The alerts that the query selects, by their indexes in [`RecordedHistory::alerts`].
-    pub alerts: Vec<u32>,
+    /// The alerts that the query selects.
+    pub alerts: Vec<AlertIndex>,
     change: CoverageChange,
 }
 
@@ -120,9 +120,8 @@ impl CoverageEvent {
 pub struct IgnoredReplyEvent {
     /// When this server read it.
     pub at: Timestamp,
-    /// The alerts that it may have been about and that the query selects, by their indexes in
-    /// [`RecordedHistory::alerts`].
-    pub alerts: Vec<u32>,
+    /// The alerts that it may have been about and that the query selects.
+    pub alerts: Vec<AlertIndex>,
     reply: IgnoredReply,
 }
 
@@ -157,8 +156,8 @@ pub struct EscalationEvent {
     pub at: Timestamp,
     /// The request.
     pub escalation: Arc<ManualEscalation>,
-    /// Its alerts that the query selects, by their indexes in [`RecordedHistory::alerts`].
-    pub alerts: Vec<u32>,
+    /// Its alerts that the query selects.
+    pub alerts: Vec<AlertIndex>,
 }
 
 impl EscalationEvent {
@@ -184,10 +183,10 @@ pub struct PageEvent {
     pub at: Timestamp,
     /// The page and its change.
     pub update: PageUpdate,
-    /// Its alerts that the query selects, by their indexes in [`RecordedHistory::alerts`].
-    pub alerts: Vec<u32>,
+    /// Its alerts that the query selects.
+    pub alerts: Vec<AlertIndex>,
     /// The same for the originals of its copies.
-    pub originals: Vec<u32>,
+    pub originals: Vec<AlertIndex>,
 }
 
 impl PageEvent {
@@ -267,7 +266,7 @@ impl AnyEvent {
     /// Returns when it happened.
     pub const fn time(&self) -> Timestamp {
         match self {
-            Self::Event(event) => event.time(),
+            Self::Event(event) => event.at,
             Self::Acknowledgement(event) => event.at,
             Self::Coverage(event) => event.at,
             Self::IgnoredReply(event) => event.at,
@@ -313,11 +312,11 @@ pub(super) fn decode(key: &nflog::Key, entry: &nflog::Entry) -> Option<Content> 
     Some(record::Record::decode(&record::Id::decode(key)?, entry).content)
 }
 
-fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[u32]) {
+fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[AlertIndex]) {
     firing_json(json, "alerts", history, alerts);
 }
 
-fn firing_json(json: &mut Json, key: &str, history: &RecordedHistory, alerts: &[u32]) {
+fn firing_json(json: &mut Json, key: &str, history: &RecordedHistory, alerts: &[AlertIndex]) {
     json.key(key);
     json.list(alerts, |json, it| {
         json.object(|json| {
@@ -374,7 +373,7 @@ impl RecordedHistory {
         let events = self.details_of(query, COVERAGE_KIND).filter_map(|(at, detail)| {
             let Detail::Coverage(it) = detail else { return None };
             let by_hash = by_hash.get_or_insert_with(|| self.selected_by_hash(query));
-            let alerts: Vec<u32> =
+            let alerts: Vec<AlertIndex> =
                 it.alerts.iter().filter_map(|it| by_hash.get(it).copied()).collect();
             let (id, created_by, change) = (it.id.clone(), it.created_by.clone(), it.change);
             let is_selected = !alerts.is_empty()
@@ -479,9 +478,10 @@ impl RecordedHistory {
         self.details().take_while(move |_| is_wanted).filter(move |(at, _)| period.contains(at))
     }
 
-    pub(super) fn selected_by_hash(&self, query: &HistoryFilter) -> BTreeMap<u64, u32> {
-        let selected = (0..).zip(&self.alerts).zip(self.selected(query)).filter(|(_, is)| *is);
-        selected.map(|((index, (labels, _)), _)| (labels.nflog_hash(), index)).collect()
+    pub(super) fn selected_by_hash(&self, query: &HistoryFilter) -> BTreeMap<u64, AlertIndex> {
+        let selected = self.selected(query);
+        let alerts = self.alerts().filter(|(alert, _)| selected[*alert]);
+        alerts.map(|(alert, labels)| (labels.nflog_hash(), alert)).collect()
     }
 
     /// As [`select`](Self::select), with the on-call events.
@@ -500,8 +500,8 @@ impl RecordedHistory {
         for event in self.select(&HistoryFilter { skip: 0, limit, ..query.clone() }) {
             // A page raises and resolves its alerts at the same instant.
             let is_earlier = |other: &AnyEvent| match other {
-                AnyEvent::Page(page) => page.at <= event.time(),
-                _ => other.time() < event.time(),
+                AnyEvent::Page(page) => page.at <= event.at,
+                _ => other.time() < event.at,
             };
             let earlier = core::iter::from_fn(|| others.next_if(is_earlier));
             all.extend(earlier);

@@ -10,17 +10,13 @@ use campana_base::{
 use super::{
     coverage::Gap,
     format::Resolution,
-    read::{Event, EventKind, RecordedHistory},
+    read::{AlertIndex, Event, EventKind, RecordedHistory},
     search::Episode,
 };
 
 /// Writes a time under a key.
 pub fn time_json(json: &mut Json, key: &str, at: Timestamp) {
     json.text(key, &utc_millis(at));
-}
-
-fn time(json: &mut Json, key: &str, us: i64) {
-    time_json(json, key, Timestamp::from_micros(us));
 }
 
 /// Writes the field `gaps`.
@@ -35,8 +31,8 @@ pub fn gaps_json(json: &mut Json, gaps: &[Gap]) {
     });
 }
 
-pub(super) fn alert(json: &mut Json, history: &RecordedHistory, alert: u32) {
-    let (labels, _) = &history.alerts[alert as usize];
+pub(super) fn alert(json: &mut Json, history: &RecordedHistory, alert: AlertIndex) {
+    let labels = history.labels(alert);
     json.text("fingerprint", &format!("{}", labels.fingerprint()));
     json.map("labels", labels.iter());
 }
@@ -44,24 +40,24 @@ pub(super) fn alert(json: &mut Json, history: &RecordedHistory, alert: u32) {
 /// Writes an event as an object.
 pub fn event_json(json: &mut Json, history: &RecordedHistory, event: &Event) {
     json.object(|json| {
-        time(json, "at", event.at);
-        json.text("kind", event.what.kind());
-        match event.what {
-            EventKind::Fires { alert: id, words, starts_at, .. } => {
+        time_json(json, "at", event.at);
+        json.text("kind", event.kind.name());
+        match event.kind {
+            EventKind::Fires { alert: id, annotations, starts_at, .. } => {
                 alert(json, history, id);
-                json.map("annotations", history.annotation_set(words).iter());
-                time(json, "startsAt", starts_at);
+                json.map("annotations", history.annotation_set(annotations).iter());
+                time_json(json, "startsAt", starts_at);
                 if history.is_update(event) {
                     json.truth("update", true);
                 }
             }
             EventKind::Ends { alert: id, ended_at, how } => {
                 alert(json, history, id);
-                time(json, "endsAt", ended_at);
+                time_json(json, "endsAt", ended_at);
                 json.truth("said", how != Resolution::Silent);
             }
-            EventKind::Told(index) => {
-                let notification = &history.told[index as usize];
+            EventKind::Notification(index) => {
+                let notification = history.notification(index);
                 json.text("receiver", &history.text(notification.receiver));
                 json.text("integration", &history.text(notification.integration));
                 if let Some(duty) = history.duty(notification) {
@@ -70,11 +66,11 @@ pub fn event_json(json: &mut Json, history: &RecordedHistory, event: &Event) {
                     duty.override_by.iter().for_each(|it| json.text("overrideBy", it));
                 }
                 json.text("groupKey", &history.text(notification.group_key));
-                json.truth("delivered", notification.error.is_empty());
+                json.truth("delivered", notification.is_delivered());
                 if notification.is_by_peer() {
                     json.truth("peer", true);
                 }
-                if notification.error.is_empty() {
+                if notification.is_delivered() {
                     json.text("reason", &history.text(notification.reason));
                 } else {
                     json.text("error", &history.text(notification.error));
@@ -90,15 +86,15 @@ pub fn event_json(json: &mut Json, history: &RecordedHistory, event: &Event) {
                 });
             }
             EventKind::Silence(index, _) => {
-                let silence = &history.silences[index as usize];
+                let silence = history.silence(index);
                 json.text("id", &silence.id.0);
                 json.text("createdBy", &silence.created_by);
                 json.text("comment", &silence.comment);
                 let matchers = silence.matcher_sets.iter().flat_map(|set| set.as_slice());
                 json.key("matchers");
                 json.list(matchers, |json, matcher| json.string(&format!("{matcher}")));
-                time(json, "startsAt", silence.starts_at.as_micros());
-                time(json, "endsAt", silence.ends_at.as_micros());
+                time_json(json, "startsAt", silence.starts_at);
+                time_json(json, "endsAt", silence.ends_at);
             }
             EventKind::Config(hash, _) => json.text("hash", &format!("{hash:016x}")),
             EventKind::Member(name, is_there) => {
@@ -118,24 +114,24 @@ pub fn event_json(json: &mut Json, history: &RecordedHistory, event: &Event) {
 pub fn episode_json(json: &mut Json, history: &RecordedHistory, episode: &Episode) {
     json.object(|json| {
         alert(json, history, episode.alert);
-        json.map("annotations", history.annotation_set(episode.words).iter());
-        time(json, "startsAt", episode.starts_at);
+        json.map("annotations", history.annotation_set(episode.annotations).iter());
+        time_json(json, "startsAt", episode.starts_at);
         if let Some(ended_at) = episode.ended_at {
-            time(json, "endsAt", ended_at);
+            time_json(json, "endsAt", ended_at);
         }
-        json.number("notifications", episode.told.len());
+        json.number("notifications", episode.delivered.len());
         json.number("failed", episode.failed);
         let mut receivers: alloc::vec::Vec<_> = episode
-            .told
+            .delivered
             .iter()
-            .map(|notification| history.text(history.told[*notification as usize].receiver))
+            .map(|notification| history.text(history.notification(*notification).receiver))
             .collect();
         receivers.sort();
         receivers.dedup();
         json.texts("receivers", receivers.iter().map(|name| &**name));
         json.key("silences");
         json.list(&episode.silences, |json, index| {
-            let silence = &history.silences[*index as usize];
+            let silence = history.silence(*index);
             json.object(|json| {
                 json.text("id", &silence.id.0);
                 json.text("createdBy", &silence.created_by);

@@ -39,8 +39,8 @@ impl HistoryFilter {
         self.matchers.iter().all(|matcher| matcher.matches(labels))
     }
 
-    /// Returns the start and end of the period, in microseconds.
-    pub fn span(&self) -> (i64, i64) {
-        (self.since.as_micros(), self.until.map_or(i64::MAX, Timestamp::as_micros))
+    /// Returns the start and end of the period, as precise as the times of events are.
+    pub fn span(&self) -> (Timestamp, Timestamp) {
+        (Timestamp::from_micros(self.since.as_micros()), self.until.unwrap_or(Timestamp::MAX))
     }
 }

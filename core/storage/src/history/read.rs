@@ -1,8 +1,10 @@
 //! Reads history files into one list of events, and tables of the alerts, notifications and
 //! silences that they refer to.
 
+mod accessors;
 mod compact;
 mod deltas;
+mod records;
 mod window;
 
 use alloc::{
@@ -16,6 +18,13 @@ use core::time::Duration;
 
 use self::deltas::Deltas;
 pub(super) use self::window::Window;
+pub use self::{
+    accessors::PerAlert,
+    records::{
+        AlertIndex, Event, EventKind, NotificationIndex, NotificationReason, NotificationRecord,
+        Record, SilenceIndex, Text,
+    },
+};
 
 use campana_base::{hash::xxh64, map::Map, time::Timestamp};
 use campana_labels::{Labels, LabelsBuilder};
@@ -31,132 +40,6 @@ use super::{
     query::HistoryFilter,
 };
 use crate::persist::{GroupMark, GroupState};
-
-/// A reference to a string in a history file; resolve it with [`RecordedHistory::text`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Text {
-    file: u32,
-    number: u32,
-}
-
-impl Text {
-    /// Returns whether the string is empty.
-    pub const fn is_empty(self) -> bool {
-        self.number == 0
-    }
-
-    /// Returns the index of its file.
-    pub(super) const fn file(self) -> u32 {
-        self.file
-    }
-}
-
-/// A notification.
-#[derive(Clone, Copy, Debug)]
-pub struct NotificationRecord {
-    /// The receiver.
-    pub receiver: Text,
-    /// The integration, such as `webhook[0]`.
-    pub integration: Text,
-    /// The group's key.
-    pub group_key: Text,
-    /// Why it was sent.
-    pub reason: Text,
-    /// Why delivery failed; empty if it succeeded.
-    pub error: Text,
-    /// How many attempts it took.
-    pub attempts: u32,
-    /// How long they took, in microseconds.
-    pub took_us: u64,
-    /// The range of its alerts in [`RecordedHistory::notified_alerts`].
-    alerts: (u32, u32),
-    /// The wait, the duration of the last attempt, and whether a failure was permanent.
-    pub outcome: Outcome,
-    /// The index of its [duty](RecordedHistory::duty).
-    duty: Option<u32>,
-}
-
-impl NotificationRecord {
-    /// Returns whether another cluster member sent the notification. Such a record has only the
-    /// facts from the notification log.
-    pub const fn is_by_peer(&self) -> bool {
-        self.attempts == 0 && self.error.is_empty()
-    }
-
-    /// Returns how long it took from when it became due, earlier flushes included.
-    pub fn delay(&self) -> Duration {
-        Duration::from_micros(self.outcome.waited_us.max(self.took_us))
-    }
-}
-
-/// The kind and data of an event.
-#[derive(Clone, Copy, Debug)]
-pub enum EventKind {
-    /// An alert fires, or its annotations changed.
-    Fires {
-        /// The alert's index in [`RecordedHistory::alerts`].
-        alert: u32,
-        /// Its annotations.
-        words: Text,
-        /// When it started firing, in microseconds.
-        starts_at: i64,
-        /// Whether it was already firing when the file began.
-        is_known: bool,
-    },
-    /// An alert resolved.
-    Ends {
-        /// The alert's index in [`RecordedHistory::alerts`].
-        alert: u32,
-        /// When it resolved, in microseconds.
-        ended_at: i64,
-        /// How it was resolved.
-        how: Resolution,
-    },
-    /// A notification, by its index in [`RecordedHistory::told`].
-    Told(u32),
-    /// A silence, by its index in [`RecordedHistory::silences`], and whether it existed when the
-    /// file began.
-    Silence(u32, bool),
-    /// A configuration: its hash and its text.
-    Config(u64, Text),
-    /// A cluster member joined (`true`) or left.
-    Member(Text, bool),
-    /// The process started, stopped or began a new file; with its version and flags.
-    Run(Text, Text, Lifecycle),
-    /// The wall clock jumped by this many microseconds.
-    Clock(i64),
-    /// The initial state of the file with this index is complete.
-    Whole(u32),
-}
-
-/// A recorded event.
-#[derive(Clone, Copy, Debug)]
-pub struct Event {
-    /// Its time, in microseconds since the Unix epoch.
-    pub at: i64,
-    /// How long a flush that ran after this event had already been due, in microseconds.
-    pub late: u64,
-    /// Whether it only restates the existing state at the beginning of a file.
-    pub is_restated: bool,
-    /// Its kind and data.
-    pub what: EventKind,
-}
-
-impl Event {
-    /// Returns when it happened.
-    pub const fn time(&self) -> Timestamp {
-        Timestamp::from_micros(self.at)
-    }
-}
-
-/// An event or a detail.
-#[derive(Clone, Copy, Debug)]
-pub enum Record<'a> {
-    /// An event, which has its own time.
-    Event(&'a Event),
-    /// A detail, with the time at which it was recorded.
-    Detail(Timestamp, &'a Detail),
-}
 
 /// The tables of one file.
 #[derive(Debug, Default)]
@@ -186,11 +69,11 @@ struct FileAlert {
     definition: (u32, u32),
     is_selected: bool,
     /// Its index in [`RecordedHistory::alerts`], once it is there.
-    index: Option<u32>,
+    index: Option<AlertIndex>,
     /// Whether it fires at the current record, with which annotations, and since when.
     fires: bool,
-    words: u32,
-    starts_at: i64,
+    annotations: u32,
+    starts_at: Timestamp,
 }
 
 impl Tables {
@@ -236,31 +119,31 @@ pub struct RecordedHistory {
     files: Vec<Vec<u8>>,
     tables: Vec<Tables>,
     /// The alerts that the events refer to: their labels and generator URLs.
-    pub alerts: Vec<(Labels, Text)>,
+    alerts: Vec<(Labels, Text)>,
     /// The events, in the order in which they were written.
-    pub events: Vec<Event>,
+    pub(super) events: Vec<Event>,
     /// The notifications.
-    pub told: Vec<NotificationRecord>,
+    notifications: Vec<NotificationRecord>,
     /// Every recorded version of each silence.
-    pub silences: Vec<Silence>,
+    silences: Vec<Silence>,
     /// The state with which each file begins.
-    pub begun: Vec<Begun>,
+    pub(super) begun: Vec<Begun>,
     /// The read errors, each with the name of its file.
-    pub problems: Vec<String>,
+    pub(super) read_errors: Vec<String>,
     /// The period of each file.
-    pub spans: Vec<FileSpan>,
+    pub(super) spans: Vec<FileSpan>,
     /// The events that only change annotations: time, alert and annotations.
-    updates: BTreeSet<(i64, u32, u32)>,
-    notified_alerts: Vec<(u32, bool)>,
+    updates: BTreeSet<(Timestamp, AlertIndex, u32)>,
+    notified_alerts: Vec<(AlertIndex, bool)>,
     /// The distinct duties of notifications, and the index of each.
     duties: (Vec<Duty>, BTreeMap<Duty, u32>),
-    by_labels: Map<u64, u32>,
+    by_labels: Map<u64, AlertIndex>,
     /// Whether the initial state of each file is kept; only a replay needs it.
     keeps_begun: bool,
     /// The time at which the current file restated the existing state, if it did.
     restated_at: Option<i64>,
     /// Whether it was read under a memory limit, which then applies to reports too.
-    pub is_limited: bool,
+    is_limited: bool,
     /// The part to load under that limit.
     window: Option<Window>,
     /// Whether the current record is outside the window, and only updates the file's tables.
@@ -308,8 +191,8 @@ impl RecordedHistory {
     }
 
     /// Returns the annotations of an alert.
-    pub fn annotation_set(&self, words: Text) -> Labels {
-        let (file, number) = (words.file as usize, words.number);
+    pub fn annotation_set(&self, annotations: Text) -> Labels {
+        let (file, number) = (annotations.file as usize, annotations.number);
         if let Some(set) =
             self.tables.get(file).and_then(|it| it.delta_set(&self.files[file], number))
         {
@@ -323,7 +206,7 @@ impl RecordedHistory {
     }
 
     /// Returns the alerts of a notification, each with whether it was resolved.
-    pub fn notified_alerts(&self, notification: &NotificationRecord) -> &[(u32, bool)] {
+    pub fn notified_alerts(&self, notification: &NotificationRecord) -> &[(AlertIndex, bool)] {
         &self.notified_alerts[notification.alerts.0 as usize..notification.alerts.1 as usize]
     }
 
@@ -357,8 +240,8 @@ impl RecordedHistory {
 
     /// Returns whether an event only changes the annotations of an alert that is firing already.
     pub fn is_update(&self, event: &Event) -> bool {
-        matches!(event.what, EventKind::Fires { alert, words, .. }
-            if self.updates.contains(&(event.at, alert, words.number)))
+        matches!(event.kind, EventKind::Fires { alert, annotations, .. }
+            if self.updates.contains(&(event.at, alert, annotations.number)))
     }
 
     /// Returns the number of files that were read.
@@ -387,7 +270,7 @@ impl RecordedHistory {
     /// Adds details at a time, to the file that began before it.
     pub(super) fn insert_details(&mut self, at: Timestamp, added: impl Iterator<Item = Detail>) {
         let Some(file) = self.spans.iter().rposition(|span| span.began < at) else { return };
-        let events = self.events_of(file).iter().take_while(|event| event.time() < at).count();
+        let events = self.events_of(file).iter().take_while(|event| event.at < at).count();
         let details = &mut self.tables[file].details;
         let index = details.partition_point(|(before, time, _)| (*before, *time) <= (events, at));
         details.splice(index..index, added.map(|detail| (events, at, detail)));
@@ -403,12 +286,14 @@ impl RecordedHistory {
             return (&events[..*count], Some(state));
         }
         let is_opening = |event: &&Event| {
-            event.time() == self.spans[file].began
-                && match event.what {
+            event.at == self.spans[file].began
+                && match event.kind {
                     EventKind::Run(_, _, life) => life != Lifecycle::Stops,
                     EventKind::Fires { is_known, .. } | EventKind::Silence(_, is_known) => is_known,
                     EventKind::Config(..) | EventKind::Member(..) | EventKind::Whole(_) => true,
-                    EventKind::Ends { .. } | EventKind::Told(_) | EventKind::Clock(_) => false,
+                    EventKind::Ends { .. } | EventKind::Notification(_) | EventKind::Clock(_) => {
+                        false
+                    }
                 }
         };
         (&events[..events.iter().take_while(is_opening).count()], None)
@@ -424,7 +309,7 @@ impl RecordedHistory {
 
     /// Returns the index of an alert of the current file, and adds it at its first use. Returns
     /// `None` if the alert is not selected, or the current record is skipped.
-    fn load_alert(&mut self, bytes: &[u8], number: u32) -> Option<u32> {
+    fn load_alert(&mut self, bytes: &[u8], number: u32) -> Option<AlertIndex> {
         let file = self.tables.len() - 1;
         let tables = &mut self.tables[file];
         let alert = *tables.alert(number).filter(|_| !self.is_skipping)?;
@@ -441,7 +326,7 @@ impl RecordedHistory {
             let generator = Text { file: file as u32, number: generator };
             self.variable_bytes += self.scratch.len();
             self.alerts.push((Labels::from_packed(&self.scratch), generator));
-            self.alerts.len() as u32 - 1
+            AlertIndex(self.alerts.len() as u32 - 1)
         });
         tables.alert(number)?.index = Some(index);
         Some(index)
@@ -450,9 +335,9 @@ impl RecordedHistory {
     fn file(&mut self, name: &str, bytes: Vec<u8>, filter: &mut Option<AlertFilter<'_>>) {
         let began = match began(&bytes) {
             Ok(began) => Timestamp::from_micros(began),
-            Err(error) => return self.problems.push(format!("{name}: {error}")),
+            Err(error) => return self.read_errors.push(format!("{name}: {error}")),
         };
-        let known_problems = self.problems.len();
+        let known_problems = self.read_errors.len();
         self.spans.push(FileSpan::new(name.rsplit('/').next().and_then(number_of), began));
         if let Some(filter) = filter {
             filter.begin_file();
@@ -474,20 +359,20 @@ impl RecordedHistory {
                 self.record(&bytes, &mut reader, (&mut time, &mut late), filter);
             }
             if reader.is_broken() {
-                self.problems.push(format!(
+                self.read_errors.push(format!(
                     "{name}: a record cannot be read; the rest of the file is skipped"
                 ));
                 break;
             }
         }
-        if !is_torn(rest) && self.problems.len() == known_problems {
+        if !is_torn(rest) && self.read_errors.len() == known_problems {
             let offset = bytes.len() - rest.len();
-            self.problems.push(format!(
+            self.read_errors.push(format!(
                 "{name}: the file is damaged at offset {offset}; the rest of it is skipped"
             ));
         }
         self.files[file] = bytes;
-        self.spans[file].is_damaged = self.problems.len() > known_problems;
+        self.spans[file].is_damaged = self.read_errors.len() > known_problems;
     }
 
     fn detail(&mut self, at: Timestamp, mut detail: Detail, mut size: usize, is_about_one: bool) {
@@ -534,7 +419,7 @@ impl RecordedHistory {
         };
         let text = |number: u32| Text { file: file as u32, number };
         let (at, span) = (Timestamp::from_micros, &mut self.spans[file]);
-        let what = match reader.byte() {
+        let kind = match reader.byte() {
             tag::TIME => {
                 *time = time.saturating_add(reader.signed());
                 // A peer's notification has its own, earlier time.
@@ -581,32 +466,38 @@ impl RecordedHistory {
                     is_selected,
                     index: None,
                     fires: false,
-                    words: 0,
-                    starts_at: 0,
+                    annotations: 0,
+                    starts_at: Timestamp::EPOCH,
                 });
                 let number = tables.alerts.len() as u32;
                 self.load_alert(bytes, number);
                 return;
             }
             tag::FIRES => {
-                let (number, words) = (reader.index(), reader.index());
+                let (number, annotations) = (reader.index(), reader.index());
                 let (age, is_known) = (reader.signed(), reader.byte() != 0);
                 let Some(known) = tables.alert(number) else { return };
                 let is_update = known.fires;
-                (known.fires, known.words, known.starts_at) = (true, words, *time - age);
+                (known.fires, known.annotations, known.starts_at) =
+                    (true, annotations, at(*time - age));
                 let Some(alert) = self.load_alert(bytes, number) else { return };
                 self.firings += usize::from(!is_update);
                 if is_update {
-                    self.updates.insert((*time, alert, words));
+                    self.updates.insert((at(*time), alert, annotations));
                 }
-                EventKind::Fires { alert, words: text(words), starts_at: *time - age, is_known }
+                EventKind::Fires {
+                    alert,
+                    annotations: text(annotations),
+                    starts_at: at(*time - age),
+                    is_known,
+                }
             }
             tag::ENDS => {
                 let (number, age, how) = (reader.index(), reader.signed(), reader.byte());
                 let Some(known) = tables.alert(number) else { return };
                 known.fires = false;
                 let Some(alert) = self.load_alert(bytes, number) else { return };
-                EventKind::Ends { alert, ended_at: *time - age, how: Resolution::of(how) }
+                EventKind::Ends { alert, ended_at: at(*time - age), how: Resolution::of(how) }
             }
             tag::NOTIFICATION => {
                 let [receiver, integration, group_key, reason, error] =
@@ -628,7 +519,7 @@ impl RecordedHistory {
                     return;
                 }
                 let duty = duty.map(|it| self.index_duty(it));
-                self.told.push(NotificationRecord {
+                self.notifications.push(NotificationRecord {
                     receiver,
                     integration,
                     group_key,
@@ -640,14 +531,17 @@ impl RecordedHistory {
                     outcome,
                     duty,
                 });
-                EventKind::Told(self.told.len() as u32 - 1)
+                EventKind::Notification(NotificationIndex(self.notifications.len() as u32 - 1))
             }
             tag::SILENCE => {
                 let (is_known, silence) = (reader.byte() != 0, reader.bytes());
                 self.variable_bytes += window::decoded_bytes(silence.len());
                 let Ok(silence) = postcard::from_bytes(silence) else { return };
                 self.silences.push(silence);
-                EventKind::Silence(self.silences.len() as u32 - 1, is_known || self.is_skipping)
+                EventKind::Silence(
+                    SilenceIndex(self.silences.len() as u32 - 1),
+                    is_known || self.is_skipping,
+                )
             }
             tag::CONFIG => EventKind::Config(reader.fixed(), text(reader.index())),
             tag::MEMBER => EventKind::Member(text(reader.index()), reader.byte() != 0),
@@ -698,8 +592,7 @@ impl RecordedHistory {
                     let mut hashes = Vec::new();
                     for _ in 0..reader.number() {
                         let alert = self.load_alert(bytes, reader.index());
-                        let labels = alert.and_then(|alert| self.alerts.get(alert as usize));
-                        hashes.extend(labels.map(|(labels, _)| labels.nflog_hash()));
+                        hashes.extend(alert.map(|alert| self.labels(alert).nflog_hash()));
                         if reader.is_done() {
                             break;
                         }
@@ -747,11 +640,14 @@ impl RecordedHistory {
             }
         };
         // A silence from outside the window may be active within it.
-        if self.is_skipping && !matches!(what, EventKind::Silence(..)) {
+        if self.is_skipping && !matches!(kind, EventKind::Silence(..)) {
             return;
         }
         let is_restated = self.restated_at == Some(*time);
-        self.push(bytes, Event { at: *time, late: core::mem::take(late), is_restated, what });
+        self.push(
+            bytes,
+            Event { at: at(*time), late_us: core::mem::take(late), is_restated, kind },
+        );
     }
 }
 

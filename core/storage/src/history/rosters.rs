@@ -28,13 +28,13 @@ impl RecordedHistory {
                 (self.overrides_in(file), all.len(), Text::default());
             for (_, record) in self.records(file) {
                 let Record::Event(event) = record else { continue };
-                match event.what {
+                match event.kind {
                     EventKind::Run(_, text, Lifecycle::Starts | Lifecycle::GoesOn) => flags = text,
                     EventKind::Config(_, config) => {
                         if let [.., RecordedRoster { period, .. }] = &mut all[first..] {
-                            period.end = event.time();
+                            period.end = event.at;
                         }
-                        let (period, overrides) = (event.time()..end, overrides.clone());
+                        let (period, overrides) = (event.at..end, overrides.clone());
                         all.push(RecordedRoster { period, config, flags, overrides });
                     }
                     _ => {}

@@ -19,6 +19,7 @@ use campana_model::{
 
 use self::responses::Responses;
 use super::{
+    AlertIndex,
     chain::Chain,
     coverage::GapCause,
     detail::{AlertState, Detail, Post, Process, Redirected, Running, SinglePostHold, State},
@@ -166,11 +167,11 @@ impl Script {
         (since, until): (Timestamp, Timestamp),
         purpose: Purpose,
     ) -> Option<Self> {
-        let whole = history.events.iter().filter_map(|event| match event.what {
+        let whole = history.events.iter().filter_map(|event| match event.kind {
             EventKind::Whole(file) => Some((file as usize, event.at)),
             _ => None,
         });
-        let before = whole.clone().rfind(|(_, at)| *at <= since.as_micros());
+        let before = whole.clone().rfind(|(_, at)| *at <= since);
         let (file, _) = before.or_else(|| whole.clone().next())?;
         let mut builder = Builder::new(history, purpose);
         let (first, known) = builder.open(file);
@@ -254,10 +255,10 @@ struct Builder<'a> {
     history: &'a RecordedHistory,
     purpose: Purpose,
     /// The index of each alert of `history`, by its hash in the notification log.
-    by_hash: BTreeMap<u64, u32>,
+    by_hash: BTreeMap<u64, AlertIndex>,
     steps: Vec<Scripted>,
     responses: Responses,
-    firing: BTreeMap<u32, Alert>,
+    firing: BTreeMap<AlertIndex, Alert>,
     config: Text,
     /// The file whose opening was read last.
     opened: usize,
@@ -278,11 +279,11 @@ struct Builder<'a> {
 
 impl<'a> Builder<'a> {
     fn new(history: &'a RecordedHistory, purpose: Purpose) -> Self {
-        let hashes = history.alerts.iter().map(|(labels, _)| labels.nflog_hash());
+        let hashes = history.alerts().map(|(alert, labels)| (labels.nflog_hash(), alert));
         Self {
             history,
             purpose,
-            by_hash: hashes.zip(0..).collect(),
+            by_hash: hashes.collect(),
             steps: Vec::new(),
             responses: Responses::new(history),
             firing: BTreeMap::new(),
@@ -298,12 +299,11 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn alert(&self, index: u32, annotations: Text, starts_at: Timestamp) -> Alert {
-        let (labels, generator_url) = &self.history.alerts[index as usize];
+    fn alert(&self, index: AlertIndex, annotations: Text, starts_at: Timestamp) -> Alert {
         Alert {
-            labels: labels.clone(),
+            labels: self.history.labels(index).clone(),
             annotations: self.history.annotation_set(annotations),
-            generator_url: self.history.text(*generator_url).into(),
+            generator_url: self.history.generator_url(index).into(),
             starts_at: Stamp::utc(starts_at),
             ends_at: Stamp::utc(starts_at + LONG),
             updated_at: starts_at,
@@ -330,17 +330,16 @@ impl<'a> Builder<'a> {
             Saved { nflog: begun.nflog.clone(), groups: begun.groups.clone(), ..Saved::default() };
         let mut flags = String::new();
         // A very large server leaves its alerts out.
-        if opening.iter().any(|event| matches!(event.what, EventKind::Whole(_))) {
+        if opening.iter().any(|event| matches!(event.kind, EventKind::Whole(_))) {
             self.firing.clear();
         }
         for event in opening {
-            match event.what {
-                EventKind::Fires { alert, words, starts_at, .. } => {
-                    let starts_at = Timestamp::from_micros(starts_at);
-                    self.firing.insert(alert, self.alert(alert, words, starts_at));
+            match event.kind {
+                EventKind::Fires { alert, annotations, starts_at, .. } => {
+                    self.firing.insert(alert, self.alert(alert, annotations, starts_at));
                 }
                 EventKind::Silence(index, _) => {
-                    known.silences.push(history.silences[index as usize].clone());
+                    known.silences.push(history.silence(index).clone());
                 }
                 EventKind::Config(_, text) => self.config = text,
                 EventKind::Run(version, text, _) => {
@@ -403,11 +402,11 @@ impl<'a> Builder<'a> {
         let mut members = Vec::new();
         for (index, record) in self.history.records(file) {
             match record {
-                Record::Event(Event { what: EventKind::Member(name, true), .. }) => {
+                Record::Event(Event { kind: EventKind::Member(name, true), .. }) => {
                     members.push(self.history.text(*name));
                     members.dedup();
                 }
-                Record::Event(event) if index >= opening.len() && event.time() <= until => {
+                Record::Event(event) if index >= opening.len() && event.at <= until => {
                     self.event(event);
                 }
                 Record::Detail(at, detail) if index >= opening.len() && at <= until => {
@@ -463,10 +462,10 @@ impl<'a> Builder<'a> {
     }
 
     fn event(&mut self, event: &Event) {
-        let (history, now) = (self.history, event.time());
-        let action = match event.what {
-            EventKind::Fires { alert: index, words, starts_at, .. } => {
-                let alert = self.alert(index, words, Timestamp::from_micros(starts_at));
+        let (history, now) = (self.history, event.at);
+        let action = match event.kind {
+            EventKind::Fires { alert: index, annotations, starts_at, .. } => {
+                let alert = self.alert(index, annotations, starts_at);
                 self.firing.insert(index, alert.clone());
                 if let Some(posted_at) = self.new_start.take() {
                     Action::NewStart(alert, posted_at)
@@ -476,8 +475,7 @@ impl<'a> Builder<'a> {
                     Action::Step(Step::Alert(alert))
                 }
             }
-            EventKind::Ends { alert: index, ended_at, how } => {
-                let end = Timestamp::from_micros(ended_at);
+            EventKind::Ends { alert: index, ended_at: end, how } => {
                 let began = self.began.take().unwrap_or(end);
                 if let Some(posted_at) = &mut self.new_start {
                     return *posted_at = began;
@@ -497,7 +495,7 @@ impl<'a> Builder<'a> {
                 }
             }
             EventKind::Silence(index, _) => {
-                Action::Step(Step::Silence(history.silences[index as usize].clone()))
+                Action::Step(Step::Silence(history.silence(index).clone()))
             }
             EventKind::Config(_, text) => {
                 let old = core::mem::replace(&mut self.config, text);
@@ -511,8 +509,8 @@ impl<'a> Builder<'a> {
                 self.not_before = shifted(now, self.clock_offset);
                 Action::Step(Step::Clock(by))
             }
-            EventKind::Told(index) => {
-                let notification = &history.told[index as usize];
+            EventKind::Notification(index) => {
+                let notification = history.notification(index);
                 self.had_peers |= notification.is_by_peer();
                 if let Some(failure) = self.responses.notification(history, now, notification) {
                     self.push_now(failure.until, Action::Recover(Box::new(failure)));
@@ -521,14 +519,14 @@ impl<'a> Builder<'a> {
             }
             EventKind::Run(..) | EventKind::Member(..) | EventKind::Whole(_) => return,
         };
-        self.push(now, Duration::from_micros(event.late), action);
+        self.push(now, event.late(), action);
     }
 
     /// Returns the record of a page that begins, with those of its alerts that history has.
     fn page(&self, update: &PageUpdate) -> Option<HandPage> {
         let indexes = update.alerts.iter().filter_map(|alert| self.by_hash.get(&alert.hash));
         let alerts = Vec::from_iter(indexes.map(|index| {
-            let (labels, _) = &self.history.alerts[*index as usize];
+            let labels = self.history.labels(*index);
             PageAlert::of_labels(labels.clone())
         }));
         let mut page = HandPage {

@@ -9,7 +9,10 @@ use campana_labels::{Labels, Regex, contains_ignore_case};
 use super::{
     format::{Lifecycle, Resolution},
     query::HistoryFilter,
-    read::{Event, EventKind, NotificationRecord, RecordedHistory, Text},
+    read::{
+        AlertIndex, Event, EventKind, NotificationIndex, NotificationRecord, PerAlert,
+        RecordedHistory, SilenceIndex, Text,
+    },
 };
 
 /// The kinds of events, by their names in queries.
@@ -19,29 +22,29 @@ pub const KINDS: [&str; 8] =
 /// One firing episode of an alert, from its start to its resolution.
 #[derive(Clone, Debug)]
 pub struct Episode {
-    /// The alert's index in [`RecordedHistory::alerts`].
-    pub alert: u32,
+    /// The alert.
+    pub alert: AlertIndex,
     /// Its latest annotations.
-    pub words: Text,
-    /// When it started firing, in microseconds.
-    pub starts_at: i64,
+    pub annotations: Text,
+    /// When it started firing.
+    pub starts_at: Timestamp,
     /// When it resolved; `None` while it fires.
-    pub ended_at: Option<i64>,
-    /// The delivered notifications that included it, by their indexes in [`RecordedHistory::told`].
-    pub told: Vec<u32>,
+    pub ended_at: Option<Timestamp>,
+    /// The delivered notifications that included it.
+    pub delivered: Vec<NotificationIndex>,
     /// The number of failed notifications that included it.
     pub failed: u32,
-    /// The silences that muted it for some time, by their indexes in [`RecordedHistory::silences`].
-    pub silences: Vec<u32>,
+    /// The last versions of the silences that muted it for some time.
+    pub silences: Vec<SilenceIndex>,
 }
 
 impl EventKind {
     /// Returns the name of the event's kind.
-    pub const fn kind(&self) -> &'static str {
+    pub const fn name(&self) -> &'static str {
         match self {
             Self::Fires { .. } => KINDS[0],
             Self::Ends { .. } => KINDS[1],
-            Self::Told(_) => KINDS[2],
+            Self::Notification(_) => KINDS[2],
             Self::Silence(..) => KINDS[3],
             Self::Config(..) => KINDS[4],
             Self::Member(..) => KINDS[5],
@@ -69,13 +72,13 @@ fn labels_contain_words(labels: &Labels, words: &[String]) -> bool {
 
 impl RecordedHistory {
     /// Returns, for each alert, whether the query selects it.
-    pub(super) fn selected(&self, query: &HistoryFilter) -> Vec<bool> {
-        let is_selected = |(labels, _): &(Labels, Text)| {
+    pub(super) fn selected(&self, query: &HistoryFilter) -> PerAlert<bool> {
+        let is_selected = |labels: &Labels| {
             query.matches(labels)
                 && query.fingerprint.is_none_or(|it| labels.fingerprint().0 == it)
                 && labels_contain_words(labels, &query.words)
         };
-        self.alerts.iter().map(is_selected).collect()
+        self.per_alert(is_selected)
     }
 
     fn is_to(&self, notification: &NotificationRecord, pattern: &Regex) -> bool {
@@ -86,14 +89,11 @@ impl RecordedHistory {
         &self,
         notification: &NotificationRecord,
         query: &HistoryFilter,
-        selected: &[bool],
+        selected: &PerAlert<bool>,
     ) -> bool {
         let receiver = || self.text(notification.receiver);
         query.receiver.as_ref().is_none_or(|it| self.is_to(notification, it))
-            && (self
-                .notified_alerts(notification)
-                .iter()
-                .any(|(alert, _)| selected[*alert as usize])
+            && (self.notified_alerts(notification).iter().any(|(alert, _)| selected[*alert])
                 || query.matchers.is_empty()
                     && query.fingerprint.is_none()
                     && contains_words(&receiver(), &query.words))
@@ -109,25 +109,25 @@ impl RecordedHistory {
         let matching = LazyCell::new(|| self.silences_matching(&selected));
         let is_wanted = |event: &&Event| {
             (since..=until).contains(&event.at)
-                && is_kind(event.what.kind())
-                && match event.what {
+                && is_kind(event.kind.name())
+                && match event.kind {
                     EventKind::Fires { is_known: true, .. }
                     | EventKind::Ends { how: Resolution::Again, .. }
                     | EventKind::Silence(_, true)
                     | EventKind::Clock(_)
                     | EventKind::Whole(_) => false,
                     EventKind::Fires { alert, .. } | EventKind::Ends { alert, .. } => {
-                        query.receiver.is_none() && selected[alert as usize]
+                        query.receiver.is_none() && selected[alert]
                     }
-                    EventKind::Told(position) => {
-                        self.is_for(&self.told[position as usize], query, &selected)
+                    EventKind::Notification(position) => {
+                        self.is_for(self.notification(position), query, &selected)
                     }
                     EventKind::Silence(position, false) => {
-                        let silence = &self.silences[position as usize];
+                        let silence = self.silence(position);
                         !is_about_alerts && contains_words(&silence.comment, &query.words)
                             || !query.matchers.is_empty()
                                 && query.receiver.is_none()
-                                && matching[position as usize]
+                                && matching.contains(&position)
                     }
                     EventKind::Config(..) | EventKind::Member(..) | EventKind::Run(..) => {
                         !event.is_restated && !is_about_alerts && query.words.is_empty()
@@ -140,7 +140,8 @@ impl RecordedHistory {
         // A peer's notification is recorded when its log entry arrives, which is later.
         for index in 0..found.len() {
             let event = found[index];
-            if matches!(event.what, EventKind::Told(it) if self.told[it as usize].is_by_peer()) {
+            if matches!(event.kind, EventKind::Notification(it) if self.notification(it).is_by_peer())
+            {
                 let later = found[..index].iter().rev().take_while(|it| it.at > event.at).count();
                 found[index - later..=index].rotate_right(1);
             }
@@ -149,13 +150,13 @@ impl RecordedHistory {
     }
 
     /// Returns the firing episodes in the period of a query, latest first.
-    pub fn problems(&self, query: &HistoryFilter) -> Vec<Episode> {
+    pub fn episodes(&self, query: &HistoryFilter) -> Vec<Episode> {
         let selected = self.selected(query);
         let (since, until) = query.span();
-        let mut all = self.episodes(&selected, until, |_| {});
+        let mut all = self.all_episodes(&selected, until, |_| {});
         all.retain(|episode| {
             let receivers =
-                || episode.told.iter().map(|notification| &self.told[*notification as usize]);
+                || episode.delivered.iter().map(|notification| self.notification(*notification));
             episode.ended_at.is_none_or(|ended| ended >= since)
                 && query
                     .receiver
@@ -163,7 +164,7 @@ impl RecordedHistory {
                     .is_none_or(|it| receivers().any(|notification| self.is_to(notification, it)))
         });
         // In an order that does not depend on which files were read.
-        let labels = |episode: &Episode| self.alerts[episode.alert as usize].0.as_bytes();
+        let labels = |episode: &Episode| self.labels(episode.alert).as_bytes();
         all.shrink_to_fit();
         all.sort_by(|a, b| b.starts_at.cmp(&a.starts_at).then_with(|| labels(a).cmp(labels(b))));
         let mut selected: Vec<Episode> =
@@ -182,7 +183,7 @@ impl RecordedHistory {
     /// As [`episodes_of_one`](Self::episodes_of_one), for the alerts and the period of a query.
     pub(super) fn recorded_episodes(&self, query: &HistoryFilter) -> Vec<(Episode, Timestamp)> {
         let ((since, until), mut times) = (query.span(), Vec::new());
-        let all = self.episodes(&self.selected(query), until, |event| times.push(event.time()));
+        let all = self.all_episodes(&self.selected(query), until, |event| times.push(event.at));
         let is_in_period = |episode: &Episode| episode.ended_at.is_none_or(|end| end >= since);
         let (mut all, times): (Vec<_>, Vec<_>) =
             all.into_iter().zip(times).filter(|(episode, _)| is_in_period(episode)).unzip();
@@ -192,55 +193,53 @@ impl RecordedHistory {
 
     /// Returns the firing episodes of the selected alerts up to `until`, and reports the event with
     /// which each `begins`.
-    fn episodes(
+    fn all_episodes(
         &self,
-        selected: &[bool],
-        until: i64,
+        selected: &PerAlert<bool>,
+        until: Timestamp,
         mut begins: impl FnMut(&Event),
     ) -> Vec<Episode> {
         let mut all: Vec<Episode> = Vec::with_capacity(self.firings);
         // The index of the latest episode of each alert.
-        let mut latest: Vec<Option<usize>> = alloc::vec![None; self.alerts.len()];
-        let mut restated: BTreeSet<(u32, u32)> = BTreeSet::new();
+        let mut latest = self.per_alert(|_| None::<usize>);
+        let mut restated: BTreeSet<(u32, AlertIndex)> = BTreeSet::new();
         // The alerts that resolved in the gap before the current file, which began at that time.
-        let (mut vanished, mut file_began) = (BTreeSet::new(), 0);
+        let (mut vanished, mut file_began) = (BTreeSet::new(), Timestamp::EPOCH);
         let last_before = |file: u32| {
             let span = self.spans.get((file as usize).checked_sub(1)?)?;
-            Some(span.last.as_micros())
+            Some(Timestamp::from_micros(span.last.as_micros()))
         };
         for event in self.events.iter().filter(|event| event.at <= until) {
-            match event.what {
-                EventKind::Fires { alert, words, starts_at, is_known }
-                    if selected[alert as usize] =>
-                {
+            match event.kind {
+                EventKind::Fires { alert, annotations, starts_at, is_known } if selected[alert] => {
                     if is_known {
-                        restated.insert((words.file(), alert));
+                        restated.insert((annotations.file(), alert));
                     }
-                    let open = latest[alert as usize].filter(|it| all[*it].ended_at.is_none());
+                    let open = latest[alert].filter(|it| all[*it].ended_at.is_none());
                     if let Some(open) = open.map(|it| &mut all[it]) {
-                        let last = last_before(words.file()).unwrap_or(i64::MAX);
+                        let last = last_before(annotations.file()).unwrap_or(Timestamp::MAX);
                         if !(is_known && last < starts_at && starts_at <= event.at) {
-                            open.words = words;
+                            open.annotations = annotations;
                             continue;
                         }
                         // It resolved and fired again in the gap.
                         open.ended_at = Some(last);
                     }
                     begins(event);
-                    latest[alert as usize] = Some(all.len());
+                    latest[alert] = Some(all.len());
                     all.push(Episode {
                         alert,
-                        words,
+                        annotations,
                         // An alert that is posted with only an end starts then.
                         starts_at: starts_at.min(event.at),
                         ended_at: None,
-                        told: Vec::new(),
+                        delivered: Vec::new(),
                         failed: 0,
                         silences: Vec::new(),
                     });
                 }
                 EventKind::Ends { alert, ended_at, .. } => {
-                    let Some(episode) = latest[alert as usize].map(|it| &mut all[it]) else {
+                    let Some(episode) = latest[alert].map(|it| &mut all[it]) else {
                         continue;
                     };
                     if episode.ended_at.is_none()
@@ -249,12 +248,12 @@ impl RecordedHistory {
                         episode.ended_at = Some(ended_at.max(episode.starts_at));
                     }
                 }
-                EventKind::Told(position) => {
-                    let notification = &self.told[position as usize];
+                EventKind::Notification(position) => {
+                    let notification = self.notification(position);
                     for (alert, _) in self.notified_alerts(notification) {
-                        let Some(index) = latest[*alert as usize] else { continue };
-                        if notification.error.is_empty() {
-                            all[index].told.push(position);
+                        let Some(index) = latest[*alert] else { continue };
+                        if notification.is_delivered() {
+                            all[index].delivered.push(position);
                         } else {
                             all[index].failed += 1;
                         }
@@ -263,7 +262,7 @@ impl RecordedHistory {
                 // An alert that this file does not begin with fired until the last record at least.
                 EventKind::Whole(file) => {
                     (vanished, file_began) = (BTreeSet::new(), event.at);
-                    for index in latest.iter().flatten() {
+                    for index in latest.values().flatten() {
                         let episode = &mut all[*index];
                         if episode.ended_at.is_none() && !restated.contains(&(file, episode.alert))
                         {

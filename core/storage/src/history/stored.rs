@@ -66,7 +66,7 @@ impl StoredHistory {
     pub fn read_last(&self, count: usize, query: &HistoryFilter) -> RecordedHistory {
         let files = files_until(&self.files[self.files.len().saturating_sub(count)..], query.until);
         let (mut history, _) = self.read_before(files, usize::MAX, query);
-        history.problems.extend(history.loaded_since().map(Self::describe_cut));
+        history.read_errors.extend(history.loaded_since().map(Self::describe_cut));
         history
     }
 
@@ -120,6 +120,15 @@ impl StoredHistory {
             "the result is incomplete: history{before} exceeds the server's memory budget for a \
              query; choose a shorter period, add a matcher, or use campanactl"
         )
+    }
+}
+
+impl RecordedHistory {
+    /// Removes the warning of [`StoredHistory::read_last`] about the records that did not fit, for
+    /// a result that does not need them.
+    pub fn forget_cut(&mut self) {
+        let cut = self.loaded_since().map(StoredHistory::describe_cut);
+        self.read_errors.pop_if(|last| Some(&*last) == cut.as_ref());
     }
 }
 

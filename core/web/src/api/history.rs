@@ -140,9 +140,11 @@ impl List {
 
 /// Returns a lower bound on the JSON size of an event. One notification can exceed any limit.
 fn event_bytes_min(history: &RecordedHistory, event: &AnyEvent) -> usize {
-    let AnyEvent::Event(Event { what: EventKind::Told(index), .. }) = event else { return 0 };
-    let alerts = history.notified_alerts(&history.told[*index as usize]).iter();
-    alerts.map(|(alert, _)| 60 + history.alerts[*alert as usize].0.as_bytes().len()).sum()
+    let AnyEvent::Event(Event { kind: EventKind::Notification(index), .. }) = event else {
+        return 0;
+    };
+    let alerts = history.notified_alerts(history.notification(*index)).iter();
+    alerts.map(|(alert, _)| 60 + history.labels(*alert).as_bytes().len()).sum()
 }
 
 /// Writes the newest matching events and the errors of unreadable files. Reads one file at a time,
@@ -154,11 +156,11 @@ fn events(json: &mut Json, stored: &StoredHistory, mut left: HistoryFilter, unti
     left.limit = left.limit.saturating_add(skip);
     let mut is_all = true;
     while let Some((file, earlier)) = files.split_last() {
-        let (mut history, start) = stored.read_before(core::slice::from_ref(file), end, &left);
+        let (history, start) = stored.read_before(core::slice::from_ref(file), end, &left);
         let Some(start) = start else {
             let next = spans.last().map(|it: &FileSpan| it.loaded_since.unwrap_or(it.began));
             unread.push(StoredHistory::describe_cut(next.unwrap_or(Timestamp::MAX)));
-            spans.extend(history.spans.pop().map(|mut span| {
+            spans.extend(history.spans().last().cloned().map(|mut span| {
                 span.loaded_since = next.or(span.loaded_since);
                 span
             }));
@@ -166,11 +168,11 @@ fn events(json: &mut Json, stored: &StoredHistory, mut left: HistoryFilter, unti
             break;
         };
         if end == usize::MAX {
-            unread.append(&mut history.problems);
+            unread.extend_from_slice(history.read_errors());
         } else {
             spans.pop();
         }
-        spans.append(&mut history.spans);
+        spans.extend_from_slice(history.spans());
         (files, end) = if start == 0 { (earlier, usize::MAX) } else { (files, start) };
         is_all = files.is_empty();
         let events = history.select_any(&left);
@@ -212,15 +214,15 @@ fn problems(
     loop {
         let mut history = stored.read_last(count, history_filter);
         let cut = history.loaded_since();
-        let first = history.events.first().map(Event::time);
+        let first = history.events().first().map(|event| event.at);
         let began = cut.or(first).unwrap_or(Timestamp::MAX);
         let all = HistoryFilter { skip: 0, limit: wanted, ..history_filter.clone() };
-        let mut problems = history.problems(&all);
-        let is_enough = problems.len() == wanted
-            && problems.last().is_none_or(|it| Timestamp::from_micros(it.starts_at) > began);
+        let mut problems = history.episodes(&all);
+        let is_enough =
+            problems.len() == wanted && problems.last().is_none_or(|it| it.starts_at > began);
         if is_enough && cut.is_some() {
             // The cut does not affect the result.
-            history.problems.pop();
+            history.forget_cut();
         }
         let is_all = if cut.is_some() { !is_enough } else { count >= stored.files.len() };
         if is_all || is_enough {
@@ -402,8 +404,8 @@ impl HistoryQuery {
                 }
             }
             json.object(|json| {
-                list.write(json, "problems", history.problems);
-                write_gaps(json, &history.spans, is_all, (since, self.end(now)));
+                list.write(json, "problems", history.read_errors().to_vec());
+                write_gaps(json, history.spans(), is_all, (since, self.end(now)));
             });
         } else {
             events(&mut json, stored, history_filter, self.end(now));

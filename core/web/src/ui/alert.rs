@@ -154,7 +154,7 @@ fn firing_since(entry: &Entry, history: Option<&RecordedHistory>) -> Timestamp {
     let history = history.filter(|_| start < entry.alert.starts_at.at);
     let last = history.and_then(|history| history.episodes_of_one().pop());
     let open = last.filter(|(episode, _)| episode.ended_at.is_none());
-    open.map_or(start, |(episode, _)| Timestamp::from_micros(episode.starts_at))
+    open.map_or(start, |(episode, _)| episode.starts_at)
 }
 
 /// Summarizes the alert's status in a sentence.

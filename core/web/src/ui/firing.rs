@@ -63,8 +63,8 @@ pub(super) fn page(
         cx,
         history: &history,
         episode,
-        labels: &history.alerts[episode.alert as usize].0,
-        annotations: history.annotation_set(episode.words),
+        labels: history.labels(episode.alert),
+        annotations: history.annotation_set(episode.annotations),
         recorded: (*recorded_at, all.get(index + 1).map_or(Timestamp::MAX, |it| it.1)),
     };
     Rendered::html(200, firing.render(fingerprint))
@@ -73,9 +73,10 @@ pub(super) fn page(
 fn find(all: &[(Episode, Timestamp)], at: Option<Timestamp>) -> Option<usize> {
     let Some(at) = at else { return all.len().checked_sub(1) };
     // A link has milliseconds.
-    let has_begun = |it: &Episode| it.starts_at < at.as_micros() + 1000;
-    let lasts =
-        |it: &Episode, until: Timestamp| it.ended_at.is_none_or(|end| end >= until.as_micros());
+    let has_begun = |it: &Episode| it.starts_at < at + Duration::from_millis(1);
+    let lasts = |it: &Episode, until: Timestamp| {
+        it.ended_at.is_none_or(|end| end.as_micros() >= until.as_micros())
+    };
     (all.iter().position(|it| has_begun(&it.0) && lasts(&it.0, at)))
         .or_else(|| all.iter().rposition(|it| has_begun(&it.0) && lasts(&it.0, at - BACKDATED_MAX)))
 }
@@ -86,7 +87,7 @@ fn not_found(
     fingerprint: &str,
     at: Option<Timestamp>,
 ) -> Rendered {
-    let is_known = !history.alerts.is_empty() || cx.view.alert_by_print(fingerprint).is_some();
+    let is_known = history.alerts().len() > 0 || cx.view.alert_by_print(fingerprint).is_some();
     let main = html! {
         h1 { "Alert not found" }
         p {
@@ -112,11 +113,11 @@ fn not_found(
 
 impl Firing<'_> {
     const fn start(&self) -> Timestamp {
-        Timestamp::from_micros(self.episode.starts_at)
+        self.episode.starts_at
     }
 
     fn end(&self) -> Option<Timestamp> {
-        self.episode.ended_at.map(Timestamp::from_micros)
+        self.episode.ended_at
     }
 
     /// Returns the steps, oldest first.
@@ -129,9 +130,12 @@ impl Firing<'_> {
         steps.retain(|it| it.at <= end);
         let is_relevant = |it: &Step| it.at <= end || it.icon != "hush" && it.icon != "ring";
         steps.extend(records.steps().into_iter().filter(is_relevant));
-        let silences = self.episode.silences.iter().map(|it| &history.silences[*it as usize]);
+        let silences = self.episode.silences.iter().map(|it| history.silence(*it));
         // The silences from before the firing are in no record of its period.
-        let older = history.silences.iter().filter(|version| version.updated_at < from);
+        let older = history
+            .silences()
+            .map(|(_, version)| version)
+            .filter(|version| version.updated_at < from);
         let older = BTreeSet::from_iter(older.map(|version| &version.id));
         let earlier = silences.filter(|silence| older.contains(&silence.id));
         steps.extend(earlier.map(|it| records.silenced(it.starts_at.max(start), it)));
@@ -153,7 +157,7 @@ impl Firing<'_> {
         let routes =
             Vec::from_iter(routes.into_iter().map(|it| self.cx.view.config.tree.route(it)));
         let lasted = self.end().unwrap_or(self.cx.now).since(self.recorded.0);
-        self.episode.told.is_empty().then(|| match () {
+        self.episode.delivered.is_empty().then(|| match () {
             () if has_reason => "No notification was delivered; the timeline has the reasons.",
             () if routes.iter().all(|it| self.cx.view.config.discards(&it.receiver)) => {
                 "No notification is recorded. In the current configuration, its receivers have no \
@@ -172,7 +176,7 @@ impl Firing<'_> {
         let (cx, start) = (*cx, self.start());
         let (title, steps) = (title_of(labels, annotations), self.steps(&|at| cx.clock(at)));
         let link = episode_link(cx, history, self.episode, cx.now);
-        let graph = history.text(history.alerts[self.episode.alert as usize].1);
+        let graph = history.generator_url(self.episode.alert);
         let is_current =
             cx.view.alert_by_print(fingerprint).is_some_and(|it| !it.1.alert.is_resolved(cx.now));
         let main = html! {

@@ -137,7 +137,7 @@ fn search_pairs<'a>(filters: &'a Filters, words: &'a str) -> Vec<(&'a str, &'a s
 
 /// Shows the refused filters and the unknown names of a search.
 fn filter_problems(cx: Context<'_>, filters: &Filters, history: &RecordedHistory) -> Markup {
-    let unknown = filters.unknown_names(cx.view, history.alerts.iter().map(|it| &it.0));
+    let unknown = filters.unknown_names(cx.view, history.label_sets());
     html! { (errors(&filters.errors)) (layout::filter_warnings(&unknown)) }
 }
 
@@ -145,9 +145,9 @@ fn filter_problems(cx: Context<'_>, filters: &Filters, history: &RecordedHistory
 fn past_texts(stored: &StoredHistory, period: &HistoryFilter) -> Vec<(Labels, Labels)> {
     let history = stored.read(period);
     let texts = history
-        .problems(period)
+        .episodes(period)
         .into_iter()
-        .map(|it| (history.alerts[it.alert as usize].0.clone(), history.annotation_set(it.words)));
+        .map(|it| (history.labels(it.alert).clone(), history.annotation_set(it.annotations)));
     texts.collect()
 }
 

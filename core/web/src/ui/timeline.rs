@@ -13,8 +13,8 @@ use campana_model::{
     silence::Silence,
 };
 use campana_storage::history::{
-    EventKind, GapCause, HistoryFilter, MuteCause, NotificationRecord, PageChange, RecordedHistory,
-    Resolution, on_call::ESCALATION_REASON,
+    AlertIndex, EventKind, GapCause, HistoryFilter, MuteCause, NotificationReason,
+    NotificationRecord, PageChange, RecordedHistory, Resolution, on_call::ESCALATION_REASON,
 };
 use maud::{Markup, html};
 
@@ -206,30 +206,30 @@ impl Records<'_> {
         Step::new(at, "hush", format!("Silenced by {}", short(&silence.created_by, 60)), more)
     }
 
-    fn is_it(&self, alert: u32) -> bool {
-        self.history.alerts[alert as usize].0 == *self.labels
+    fn is_it(&self, alert: AlertIndex) -> bool {
+        self.history.labels(alert) == self.labels
     }
 
-    fn is_its(&self, at: Timestamp, alerts: &[u32]) -> bool {
+    fn is_its(&self, at: Timestamp, alerts: &[AlertIndex]) -> bool {
         self.period.contains(&at) && alerts.iter().any(|it| self.is_it(*it))
     }
 
     fn events(&self) -> Vec<Step> {
-        let (history, at) = (self.history, Timestamp::from_micros);
+        let history = self.history;
         let (mut steps, mut started_at) = (Vec::<Step>::new(), Timestamp::EPOCH);
         let mut outages = Outages::default();
-        for event in &history.events {
-            let now = event.time();
-            if let EventKind::Fires { starts_at, .. } = event.what {
-                started_at = at(starts_at).min(now);
+        for event in history.events() {
+            let now = event.at;
+            if let EventKind::Fires { starts_at, .. } = event.kind {
+                started_at = starts_at.min(now);
             }
             // A firing can end at the instant at which the next one is recorded.
-            let is_end = matches!(event.what, EventKind::Ends { .. });
+            let is_end = matches!(event.kind, EventKind::Ends { .. });
             let Range { start, end } = self.period;
             if now < start || now > end || now == if is_end { start } else { end } {
                 continue;
             }
-            match event.what {
+            match event.kind {
                 EventKind::Fires { alert, is_known, .. }
                     if self.is_it(alert)
                         && !history.is_update(event)
@@ -245,21 +245,21 @@ impl Records<'_> {
                         Resolution::Silent => ": its sender stopped refreshing it".to_owned(),
                         _ => String::new(),
                     };
-                    steps.push(Step::new(at(ended_at), "ok", "Resolved".to_owned(), more));
+                    steps.push(Step::new(ended_at, "ok", "Resolved".to_owned(), more));
                 }
-                EventKind::Told(index) => {
-                    let sent = &history.told[index as usize];
+                EventKind::Notification(index) => {
+                    let sent = history.notification(index);
                     let mut alerts = history.notified_alerts(sent).iter();
                     let Some(&(_, has_ended)) = alerts.find(|(alert, _)| self.is_it(*alert)) else {
                         continue;
                     };
                     let attempts = outages.add(history, now, sent);
-                    if sent.error.is_empty() {
+                    if sent.is_delivered() {
                         steps.push(self.delivery(now, (sent, attempts), has_ended, started_at));
                     }
                 }
                 EventKind::Silence(index, false) => {
-                    let silence = &history.silences[index as usize];
+                    let silence = history.silence(index);
                     if silence.matches(self.labels) {
                         steps.push(self.silenced(now, silence));
                     }
@@ -288,10 +288,10 @@ impl Records<'_> {
         started_at: Timestamp,
     ) -> Step {
         let (history, (name, via)) = (self.history, self.recipient(sent));
-        let reason = history.text(sent.reason);
-        let mut more = match (has_ended, &*reason) {
+        let reason = history.reason(sent);
+        let mut more = match (has_ended, reason) {
             (true, _) => " of the resolution".to_owned(),
-            (_, "repeat interval elapsed") => " again (repeat_interval)".to_owned(),
+            (_, NotificationReason::Repeat) => " again (repeat_interval)".to_owned(),
             _ => String::new(),
         } + &via;
         if sent.is_by_peer() {
@@ -301,7 +301,8 @@ impl Records<'_> {
         }
         let duty = history.duty(sent);
         let takeover = duty.and_then(|it| people::takeover(it, started_at, self.clock));
-        let step = (reason == ESCALATION_REASON).then(|| ESCALATION_REASON.to_owned());
+        let step =
+            (reason == NotificationReason::EscalationStep).then(|| ESCALATION_REASON.to_owned());
         let failed = history.failed_receiver(sent);
         let fallback = failed.map(|it| format!("fallback for {}", short(&it, 60)));
         let reasons = [fallback, step, takeover].into_iter().flatten();

@@ -1,7 +1,7 @@
 //! What mutes the alerts of a query now. History has only the first cause that a flush found, and
 //! none before that flush, so the server is asked, as for the status on an alert's page.
 
-use campana_storage::history::{HistoryFilter, MuteCause, MuteSource, RecordedHistory};
+use campana_storage::history::{AlertIndex, HistoryFilter, MuteCause, MuteSource, RecordedHistory};
 use campana_template::subject_of;
 use serde::Deserialize;
 
@@ -36,20 +36,20 @@ pub(super) fn mutes(
     session: &Session,
     history: &RecordedHistory,
     query: &HistoryFilter,
-) -> Vec<(u32, MuteSource)> {
+) -> Vec<(AlertIndex, MuteSource)> {
     let is_current = query.until.is_none() && session.optional("history").is_none();
     if !is_current || !query.is_about_some() {
         return Vec::new();
     }
     let Ok(client) = Client::new(session) else { return Vec::new() };
-    let mut firing = history.problems(&HistoryFilter { receiver: None, ..query.clone() });
+    let mut firing = history.episodes(&HistoryFilter { receiver: None, ..query.clone() });
     firing.retain(|episode| episode.ended_at.is_none());
     if firing.len() > ALERTS_MAX {
         session.hint(format_args!("to see all current mutes, select at most {ALERTS_MAX} alerts"));
     }
     let mut all = Vec::new();
     for alert in firing.iter().take(ALERTS_MAX).map(|episode| episode.alert) {
-        let (labels, _) = &history.alerts[alert as usize];
+        let labels = history.labels(alert);
         let path = format!("/alerts/{}/explain", labels.fingerprint());
         // The alert may be gone, and its history is worth showing without this.
         let explanation = client.get(&path).and_then(|response| response.json(&path)).ok();
@@ -67,17 +67,16 @@ fn sources(history: &RecordedHistory, explanation: Explanation) -> Vec<MuteSourc
         return Vec::new();
     }
     let silences = status.silenced_by.iter().filter_map(|id| {
-        let index = history.silences.iter().rposition(|silence| *silence.id.0 == **id)?;
-        Some(MuteSource::Silence(index as u32))
+        let (index, _) = history.silences().rfind(|(_, silence)| *silence.id.0 == **id)?;
+        Some(MuteSource::Silence(index))
     });
     let windows = status.silenced_by.iter().filter_map(|id| id.strip_prefix(WINDOW_PREFIX));
     let mut causes = Vec::from_iter(windows.map(|name| MuteCause::Window(name.into())));
     let inhibiting = status.inhibited_by.iter().filter_map(|id| u64::from_str_radix(id, 16).ok());
     for fingerprint in inhibiting {
-        let source =
-            history.alerts.iter().find(|(labels, _)| labels.fingerprint().0 == fingerprint);
+        let source = history.label_sets().find(|labels| labels.fingerprint().0 == fingerprint);
         let unrecorded = || format!("the alert {fingerprint:016x}");
-        let subject = source.map_or_else(unrecorded, |(labels, _)| subject_of(labels));
+        let subject = source.map_or_else(unrecorded, subject_of);
         causes.push(MuteCause::Inhibition(fingerprint, subject));
     }
     for Route { receiver, muted_by } in &routes {

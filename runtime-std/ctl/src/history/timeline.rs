@@ -12,8 +12,8 @@ use campana_model::{
     silence::Silence,
 };
 use campana_storage::history::{
-    Event, EventKind, Gap, GapCause, HISTORY_WAIT, HistoryFilter, Lifecycle, MuteCause, MuteSource,
-    NotificationRecord, PageUpdate, RecordedHistory, Resolution,
+    AlertIndex, Event, EventKind, Gap, GapCause, HISTORY_WAIT, HistoryFilter, Lifecycle, MuteCause,
+    MuteSource, NotificationRecord, PageUpdate, RecordedHistory, Resolution, SilenceIndex,
     audit::{AuditRecord, Outcome},
     on_call::{AcknowledgementEvent, AnyEvent, PageEvent},
 };
@@ -30,8 +30,8 @@ pub(super) fn write(
     gaps: &[Gap],
     layout: &str,
 ) -> String {
-    let mut versions = BTreeMap::<_, Vec<u32>>::new();
-    for (index, silence) in (0..).zip(&history.silences) {
+    let mut versions = BTreeMap::<_, Vec<SilenceIndex>>::new();
+    for (index, silence) in history.silences() {
         versions.entry(&*silence.id.0).or_default().push(index);
     }
     let timeline = Timeline { history, query, layout, versions };
@@ -67,8 +67,11 @@ pub(super) fn write(
         }
         if query.receiver.is_some() {
             // The name may be misspelt.
-            let names: BTreeSet<_> =
-                history.told.iter().map(|it| history.text(it.receiver)).collect();
+            let names: BTreeSet<_> = history
+                .notifications()
+                .map(|(_, sent)| sent)
+                .map(|it| history.text(it.receiver))
+                .collect();
             let names = Vec::from_iter(names).join(", ");
             let names = if names.is_empty() { "none" } else { &names };
             out += &format!("receivers with notifications: {}\n", for_terminal(names));
@@ -104,7 +107,7 @@ struct Timeline<'a> {
     query: &'a HistoryFilter,
     layout: &'a str,
     /// The indexes of the versions of each silence, ascending, by its id.
-    versions: BTreeMap<&'a str, Vec<u32>>,
+    versions: BTreeMap<&'a str, Vec<SilenceIndex>>,
 }
 
 impl Timeline<'_> {
@@ -128,10 +131,10 @@ impl Timeline<'_> {
     fn mute(&self, source: &MuteSource, at: Timestamp) -> (&'static str, String) {
         match source {
             MuteSource::Silence(index) => {
-                let silence = &self.history.silences[*index as usize];
+                let silence = self.history.silence(*index);
                 // Somebody else may have edited the silence since.
                 let indexes = &self.versions[&*silence.id.0];
-                let version_at = |index: &u32| &self.history.silences[*index as usize];
+                let version_at = |index: &SilenceIndex| self.history.silence(*index);
                 let version = (indexes.iter().map(version_at))
                     .rfind(|version| version.updated_at <= at)
                     .unwrap_or_else(|| version_at(&indexes[0]));
@@ -148,8 +151,8 @@ impl Timeline<'_> {
     }
 
     /// Returns the name of an alert and its other labels.
-    fn alert(&self, index: u32) -> String {
-        let (labels, _) = &self.history.alerts[index as usize];
+    fn alert(&self, index: AlertIndex) -> String {
+        let labels = self.history.labels(index);
         let others = labels.iter().filter(|(name, _)| *name != "alertname");
         let name = labels.get("alertname").unwrap_or("(no name)").to_owned();
         others.fold(name, |text, (name, value)| format!("{text} {name}={value}"))
@@ -227,19 +230,19 @@ impl Timeline<'_> {
 
     fn describe(&self, event: &Event) -> (&'static str, String) {
         let history = self.history;
-        match event.what {
+        match event.kind {
             EventKind::Fires { alert, .. } if history.is_update(event) => {
                 ("updated", format!("{} (annotations changed)", self.alert(alert)))
             }
             EventKind::Fires { alert, .. } => ("FIRING", self.alert(alert)),
             EventKind::Ends { alert, how: Resolution::Silent, ended_at } => {
-                let at = self.time(Timestamp::from_micros(ended_at));
+                let at = self.time(ended_at);
                 ("resolved", format!("{} (expired at {at})", self.alert(alert)))
             }
             EventKind::Ends { alert, .. } => ("resolved", self.alert(alert)),
-            EventKind::Told(index) => self.notification(&history.told[index as usize]),
+            EventKind::Notification(index) => self.notification(history.notification(index)),
             EventKind::Silence(index, _) => {
-                ("silence", self.silence(index, &history.silences[index as usize]))
+                ("silence", self.silence(index, history.silence(index)))
             }
             EventKind::Config(hash, _) => ("configuration", format!("{hash:016x}")),
             EventKind::Member(name, true) => ("joined", history.text(name).into_owned()),
@@ -258,14 +261,14 @@ impl Timeline<'_> {
     fn notification(&self, notification: &NotificationRecord) -> (&'static str, String) {
         let (history, alerts) = (self.history, self.history.notified_alerts(notification));
         let is_selected =
-            |(alert, _): &&(u32, bool)| self.query.matches(&history.alerts[*alert as usize].0);
+            |(alert, _): &&(AlertIndex, bool)| self.query.matches(history.labels(*alert));
         let mut text = format!(
             "{} {}: ",
             history.text(notification.receiver),
             history.text(notification.integration)
         );
-        let rank = |(alert, is_resolved): &&(u32, bool)| {
-            (*is_resolved, Severity::of(&history.alerts[*alert as usize].0))
+        let rank = |(alert, is_resolved): &&(AlertIndex, bool)| {
+            (*is_resolved, Severity::of(history.labels(*alert)))
         };
         text += &match alerts.iter().filter(is_selected).min_by_key(rank) {
             Some((alert, false)) => format!("firing {}", self.alert(*alert)),
@@ -284,16 +287,16 @@ impl Timeline<'_> {
         }
         let failed = history.failed_receiver(notification);
         text.extend(failed.map(|it| format!(", fallback for {it}")));
-        if !notification.error.is_empty() {
-            ("FAILED", format!("{text}: {}", history.text(notification.error)))
+        if let Some(error) = history.error(notification) {
+            ("FAILED", format!("{text}: {error}"))
         } else if notification.is_by_peer() {
             ("delivered", format!("{text} (by a peer)"))
         } else {
-            ("delivered", format!("{text} ({})", history.text(notification.reason)))
+            ("delivered", format!("{text} ({})", history.reason_text(notification)))
         }
     }
 
-    fn silence(&self, index: u32, silence: &Silence) -> String {
+    fn silence(&self, index: SilenceIndex, silence: &Silence) -> String {
         let matchers = silence.matcher_sets.iter().flatten().map(ToString::to_string);
         let matchers = matchers.collect::<Vec<_>>().join(" ");
         let byline = byline(&silence.created_by, &silence.comment);

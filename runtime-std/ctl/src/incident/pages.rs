@@ -12,7 +12,7 @@ use campana_core::{
 };
 use campana_integrations::data::quote_meta;
 use campana_model::{on_call::hand_page::PAGE_ALERT_NAME, page_label::PAGE_LABEL};
-use campana_storage::history::{HistoryFilter, PageChange, RecordedHistory};
+use campana_storage::history::{AlertIndex, HistoryFilter, PageChange, RecordedHistory};
 use campana_yaml::Out;
 
 use crate::model::ApiTime;
@@ -53,7 +53,7 @@ impl Pages {
         let expiries = history.acknowledgement_events(&period).into_iter();
         let expiries = expiries.filter(|event| event.is_expiry);
         let taken_back = BTreeSet::from_iter(expiries.map(|event| event.acknowledgement.id));
-        let labels = |alert: &u32| &history.alerts[*alert as usize].0;
+        let labels = |alert: &AlertIndex| history.labels(*alert);
         let mut pages = Self::default();
         for event in events.iter().filter(|event| event.update.change == PageChange::Created) {
             let last = events.iter().rfind(|other| other.update.id == event.update.id);

@@ -42,18 +42,19 @@ impl Recorded {
         let events = history
             .select(&HistoryFilter { limit: usize::MAX, ..HistoryFilter::default() })
             .into_iter();
-        let notified = events.filter_map(|event| match event.what {
-            EventKind::Told(index) => Some((event.at, &history.told[index as usize])),
+        let notified = events.filter_map(|event| match event.kind {
+            EventKind::Notification(index) => {
+                Some((event.at.as_micros(), history.notification(index)))
+            }
             _ => None,
         });
         let read =
-            notified.filter(|(_, notified)| notified.error.is_empty()).map(|(at, notified)| {
+            notified.filter(|(_, notified)| notified.is_delivered()).map(|(at, notified)| {
                 let names = |resolved: bool| {
                     let alerts =
                         history.notified_alerts(notified).iter().filter(|it| it.1 == resolved);
                     let names = alerts.map(|(alert, _)| {
-                        let label =
-                            |name| history.alerts[*alert as usize].0.get(name).expect("a label");
+                        let label = |name| history.labels(*alert).get(name).expect("a label");
                         format!("{}/{}", label("alertname"), label("instance"))
                     });
                     Vec::from_iter(names.collect::<BTreeSet<String>>())
@@ -117,7 +118,7 @@ fn is_in_gap(gaps: &[Gap], at: i64) -> bool {
 /// Returns the history of a server, and the period from before its start until now.
 fn history_of(fleet: &mut Fleet, number: usize) -> (RecordedHistory, (Timestamp, Timestamp)) {
     let history = RecordedHistory::read(history(fleet, number).expect("it runs"));
-    assert_eq!(history.problems, [""; 0]);
+    assert_eq!(history.read_errors(), [""; 0]);
     (history, (Timestamp::EPOCH, fleet.world.wall(fleet.host(number))))
 }
 
@@ -152,7 +153,7 @@ fn check_history(seed: u64, fleet: &mut Fleet) -> usize {
     let same = check_replay(&format!("replay of seed {seed}"), &history, period, &real);
 
     let since =
-        history.events[0].time() + fleet.world.age().mul_f64(0.7 * SimRng::new(seed, 1).unit());
+        history.events()[0].at + fleet.world.age().mul_f64(0.7 * SimRng::new(seed, 1).unit());
     let bundle = RecordedHistory::read(excerpt(&history, since).expect("valid"));
     let what = format!("bundle of seed {seed} since {}", since.as_micros());
     assert_eq!(
@@ -277,7 +278,7 @@ fn a_stored_sample_is_read_and_replayed() {
     let history = RecordedHistory::read(
         bundle::unpack(&std::fs::read(path).expect("it is there")).expect("a bundle"),
     );
-    let period = (history.events[0].time(), Timestamp::MAX);
+    let period = (history.events()[0].at, Timestamp::MAX);
     let causes: BTreeSet<&str> =
         history.gaps(period.0, period.1).iter().map(|gap| gap.cause.name()).collect();
     assert!(causes.contains("crashed") && causes.contains("paused"), "{causes:?}");

@@ -34,11 +34,11 @@ fn start(config: &str) -> Rig {
 }
 
 fn configs(history: &RecordedHistory) -> Vec<String> {
-    let text = |event: &campana_storage::history::Event| match event.what {
+    let text = |event: &campana_storage::history::Event| match event.kind {
         EventKind::Config(_, text) => Some(history.text(text).into_owned()),
         _ => None,
     };
-    history.events.iter().filter_map(text).collect()
+    history.events().iter().filter_map(text).collect()
 }
 
 /// Reads history as a server's query does, which keeps only the strings that are in use.
@@ -100,9 +100,10 @@ fn a_replay_applies_each_reload_and_a_file_needs_no_earlier_one() {
     rig.until(rig.now_ms() + 60_000);
     rig.world.records.pop_first();
     let history = history(&rig);
-    assert_eq!((configs(&history).len(), &*history.problems), (3, &[][..]));
+    assert_eq!((configs(&history).len(), &*history.read_errors()), (3, &[][..]));
     let past = repeat(&history, (Timestamp::EPOCH, Timestamp::MAX), |_| {}).expect("valid").past;
-    let receivers: Vec<_> = past.told.iter().map(|it| past.text(it.receiver)).collect();
+    let receivers: Vec<_> =
+        past.notifications().map(|(_, sent)| sent).map(|it| past.text(it.receiver)).collect();
     assert_eq!(receivers, ["team-53"]);
 }
 
@@ -135,8 +136,11 @@ fn a_value_in_a_long_annotation_adds_little_to_a_notification() {
         let added = (size(&rig) - before) / 100;
         assert!(added < 100, "{added} bytes for each notified alert");
         for history in [history(&rig), queried(&rig)] {
-            let recorded = history.events.iter().filter_map(|event| match event.what {
-                EventKind::Fires { alert: 3, words, .. } => Some(history.annotation_set(words)),
+            let (fourth, _) = history.alerts().nth(3).expect("four alerts");
+            let recorded = history.events().iter().filter_map(|event| match event.kind {
+                EventKind::Fires { alert, annotations, .. } if alert == fourth => {
+                    Some(history.annotation_set(annotations))
+                }
                 _ => None,
             });
             assert!(recorded.eq((0..12).map(|value| annotations(3, value))));
@@ -153,7 +157,8 @@ fn a_long_chain_of_reloads_begins_again_with_a_complete_text() {
     assert!(file.len() < 1100 * 250, "{} bytes", file.len());
     let history = RecordedHistory::read(vec![(file_name(1), file)]);
     assert!(
-        history.problems.is_empty() && configs(&history).into_iter().eq((0..1100).map(version))
+        history.read_errors().is_empty()
+            && configs(&history).into_iter().eq((0..1100).map(version))
     );
 }
 
@@ -163,9 +168,9 @@ fn a_stored_sample_is_read_and_replayed() {
     let file = include_bytes!("../../../../testdata/history/deltas.history");
     let history = RecordedHistory::read(vec![(file_name(1), file.into())]);
     let teams = configs(&history).into_iter().map(|it| it.matches("webhook_configs").count());
-    assert_eq!((Vec::from_iter(teams), &*history.problems), (vec![20, 21, 22], &[][..]));
-    let recorded = history.events.iter().filter_map(|event| match event.what {
-        EventKind::Fires { words, .. } => Some(history.annotation_set(words)),
+    assert_eq!((Vec::from_iter(teams), &*history.read_errors()), (vec![20, 21, 22], &[][..]));
+    let recorded = history.events().iter().filter_map(|event| match event.kind {
+        EventKind::Fires { annotations, .. } => Some(history.annotation_set(annotations)),
         _ => None,
     });
     let steps = Vec::from_iter((0..40).map(|n| format!("Step {n}."))).join(" ");
@@ -174,5 +179,6 @@ fn a_stored_sample_is_read_and_replayed() {
     };
     assert!(recorded.eq([1, 22, 333, 4444].map(annotations)));
     let past = repeat(&history, (Timestamp::EPOCH, Timestamp::MAX), |_| {}).expect("valid").past;
-    assert_eq!(past.text(past.told[0].receiver), "team-21");
+    let (_, first) = past.notifications().next().expect("a notification");
+    assert_eq!(past.text(first.receiver), "team-21");
 }

@@ -34,9 +34,9 @@ pub(super) fn merge(members: &[RecordedHistory], until: Timestamp) -> Vec<Firing
             gaps.last().filter(|gap| gap.until == until).map_or(until, |gap| gap.from);
         let filter = HistoryFilter { until: Some(until), ..HistoryFilter::default() };
         for (episode, recorded_at) in history.recorded_episodes(&filter) {
-            let (labels, _) = &history.alerts[episode.alert as usize];
-            let starts_at = Timestamp::from_micros(episode.starts_at);
-            let ended_at = episode.ended_at.map(Timestamp::from_micros);
+            let labels = history.labels(episode.alert);
+            let starts_at = episode.starts_at;
+            let ended_at = episode.ended_at;
             let seen = recorded_at..ended_at.unwrap_or(last_record).max(recorded_at);
             // At the edge of a gap, the start or the end is only the member's first or last record.
             let is_whole = gaps.iter().all(|gap| gap.until < starts_at || seen.end < gap.from);

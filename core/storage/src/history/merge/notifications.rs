@@ -9,7 +9,7 @@ use core::time::Duration;
 use campana_base::time::Timestamp;
 use campana_model::nflog::group_key;
 
-use crate::history::{EventKind, NotificationRecord, RecordedHistory};
+use crate::history::{NotificationRecord, RecordedHistory};
 
 /// How far a peer's record may lie outside the sender's attempts, because their clocks differ.
 const SKEW_MAX: Duration = Duration::from_secs(60);
@@ -34,12 +34,10 @@ pub(super) fn merge(members: &[RecordedHistory]) -> Vec<Notification<'_>> {
     let mut by_target = BTreeMap::<Target<'_>, Vec<Notification<'_>>>::new();
     for is_by_peer in [false, true] {
         for (member, history) in members.iter().enumerate() {
-            for event in &history.events {
-                let EventKind::Told(index) = event.what else { continue };
-                let record = &history.told[index as usize];
+            for (at, record) in history.notifications() {
                 if record.is_by_peer() == is_by_peer {
                     let known_to = Vec::from([member]);
-                    let new = Notification { at: event.time(), history, record, known_to };
+                    let new = Notification { at, history, record, known_to };
                     add(by_target.entry(new.target()).or_default(), new, member);
                 }
             }
@@ -55,7 +53,7 @@ fn add<'a>(all: &mut Vec<Notification<'a>>, new: Notification<'a>, member: usize
     let first = all.partition_point(|known| known.at < new.at - tolerance);
     let candidates = all[first..].iter_mut().take(CANDIDATES_MAX).filter(|known| {
         !known.known_to.contains(&member)
-            && known.record.error.is_empty() == new.record.error.is_empty()
+            && known.record.is_delivered() == new.record.is_delivered()
             && if new.record.is_by_peer() {
                 known.distance(new.at) <= tolerance
             } else {

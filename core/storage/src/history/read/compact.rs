@@ -56,14 +56,15 @@ impl RecordedHistory {
             mark(&mut texts, &[*url]);
         }
         for event in self.events_of(file) {
-            match event.what {
-                EventKind::Fires { words, .. } => {
-                    let delta = tables.deltas.sets.get(&words.number);
-                    let base = Text { number: delta.map_or(words.number, |it| it.0), ..words };
-                    mark(&mut sets, &[words, base]);
+            match event.kind {
+                EventKind::Fires { annotations, .. } => {
+                    let delta = tables.deltas.sets.get(&annotations.number);
+                    let base =
+                        Text { number: delta.map_or(annotations.number, |it| it.0), ..annotations };
+                    mark(&mut sets, &[annotations, base]);
                 }
-                EventKind::Told(index) => {
-                    let it = &self.told[index as usize];
+                EventKind::Notification(index) => {
+                    let it = self.notification(index);
                     mark(
                         &mut texts,
                         &[it.receiver, it.integration, it.group_key, it.reason, it.error],

@@ -18,9 +18,9 @@ use crate::persist::LazyFile;
 #[derive(Clone, Debug, Default)]
 pub(in crate::history) struct Window {
     range: Range<usize>,
-    /// The period of the query, in microseconds. Later records are skipped.
-    since: i64,
-    until: i64,
+    /// The period of the query. Later records are skipped.
+    since: Timestamp,
+    until: Timestamp,
     bytes_max: usize,
     /// The position of the current file.
     base: usize,
@@ -33,7 +33,7 @@ pub(in crate::history) struct Window {
 impl Window {
     pub(in crate::history) fn new(
         range: Range<usize>,
-        (since, until): (i64, i64),
+        (since, until): (Timestamp, Timestamp),
         bytes_max: usize,
     ) -> Self {
         Self { has_begun: range.start == 0, range, since, until, bytes_max, ..Self::default() }
@@ -45,7 +45,7 @@ impl RecordedHistory {
     pub fn read_within(files: Vec<(String, Vec<u8>)>, bytes_max: usize) -> Option<Self> {
         let history = Self { keeps_begun: true, ..Self::default() };
         let files = files.into_iter().map(LazyFile::in_memory).collect();
-        let mut window = Window::new(0..usize::MAX, (i64::MIN, i64::MAX), bytes_max);
+        let mut window = Window::new(0..usize::MAX, (Timestamp::ZERO, Timestamp::MAX), bytes_max);
         history.load(files, &HistoryFilter::default(), &mut window)
     }
 
@@ -60,7 +60,9 @@ impl RecordedHistory {
         // Untouched capacity takes no memory, whereas a growing list leaves holes in the heap.
         let count = files.iter().map(|file| file.size / 4).sum::<usize>();
         self.events.try_reserve(count.min(window.bytes_max / size_of::<Event>())).ok();
-        self.told.try_reserve(count.min(window.bytes_max / size_of::<NotificationRecord>())).ok();
+        self.notifications
+            .try_reserve(count.min(window.bytes_max / size_of::<NotificationRecord>()))
+            .ok();
         for file in files {
             if window.base + file.size >= window.range.start {
                 if self.memory(file.size) > window.bytes_max {
@@ -70,7 +72,7 @@ impl RecordedHistory {
                 self.window = Some(window.clone());
                 match file.read_all() {
                     Ok(bytes) => self.file(&file.name, bytes, &mut AlertFilter::new(query)),
-                    Err(error) => self.problems.push(error.to_string()),
+                    Err(error) => self.read_errors.push(error.to_string()),
                 }
                 *window = self.window.take().expect("just set");
                 if window.is_exceeded {
@@ -104,8 +106,8 @@ impl RecordedHistory {
             self.restate_firing(bytes, fits);
         }
         // The time is 0 until a file's first record sets it.
-        let began = || self.spans.last().map_or(0, |file| file.began.as_micros());
-        let time = if time == 0 { began() } else { time };
+        let began = || self.spans.last().map_or(Timestamp::EPOCH, |file| file.began);
+        let time = if time == 0 { began() } else { Timestamp::from_micros(time) };
         if time <= window.until {
             window.reached = position + 1;
         }
@@ -118,11 +120,12 @@ impl RecordedHistory {
     pub(super) fn push(&mut self, bytes: &[u8], event: Event) {
         self.events.push(event);
         let is_in_period = usize::from(self.window.as_ref().is_none_or(|it| event.at >= it.since));
-        self.derived_bytes += match event.what {
+        self.derived_bytes += match event.kind {
             // A step of the script with its own strings, and an episode in each tally.
-            EventKind::Fires { alert, words, .. } if self.keeps_begun => {
-                let annotations = self.tables[words.file as usize].set_bytes(bytes, words.number);
-                let url = self.alerts[alert as usize].1;
+            EventKind::Fires { alert, annotations, .. } if self.keeps_begun => {
+                let annotations =
+                    self.tables[annotations.file as usize].set_bytes(bytes, annotations.number);
+                let (_, url) = self.alerts[alert.0 as usize];
                 let (from, to) =
                     self.tables[url.file as usize].text(url.number).unwrap_or_default();
                 416 + annotations + to - from
@@ -131,8 +134,8 @@ impl RecordedHistory {
             _ if self.keeps_begun => 0,
             // An episode or a reference from it and, within the period, its part of a lane.
             EventKind::Fires { .. } => 128 + 64 * is_in_period,
-            EventKind::Told(index) => {
-                let alerts = self.notified_alerts(&self.told[index as usize]).len();
+            EventKind::Notification(index) => {
+                let alerts = self.notified_alerts(self.notification(index)).len();
                 8 * alerts + (48 + 24 * alerts) * is_in_period
             }
             _ => 0,
@@ -145,14 +148,14 @@ impl RecordedHistory {
         let at = self.spans[file].last;
         self.spans[0].loaded_since = Some(at);
         for index in 0..self.tables[file].alerts.len() {
-            let FileAlert { fires, words, starts_at, .. } = self.tables[file].alerts[index];
+            let FileAlert { fires, annotations, starts_at, .. } = self.tables[file].alerts[index];
             if fires
                 && fits(self)
                 && let Some(alert) = self.load_alert(bytes, index as u32 + 1)
             {
-                let words = Text { file: file as u32, number: words };
-                let what = EventKind::Fires { alert, words, starts_at, is_known: true };
-                self.push(bytes, Event { at: at.as_micros(), late: 0, is_restated: true, what });
+                let annotations = Text { file: file as u32, number: annotations };
+                let kind = EventKind::Fires { alert, annotations, starts_at, is_known: true };
+                self.push(bytes, Event { at, late_us: 0, is_restated: true, kind });
                 self.firings += 1;
             }
         }
@@ -162,7 +165,7 @@ impl RecordedHistory {
     /// episodes, lanes and counts that a query derives afterwards.
     fn memory(&self, file_bytes: usize) -> usize {
         let (alerts, notified) = (self.alerts.len(), self.notified_alerts.len());
-        let lists = size_of_val(&*self.events) + size_of_val(&*self.told) + 8 * notified;
+        let lists = size_of_val(&*self.events) + size_of_val(&*self.notifications) + 8 * notified;
         let loaded = self.variable_bytes + lists + 80 * alerts + 32 * self.updates.len();
         let derived = self.derived_bytes + alerts * if self.keeps_begun { 1024 } else { 64 };
         loaded + file_bytes.max(derived)

@@ -49,7 +49,7 @@ type Slot = (String, String);
 /// Collects the failures and slow responses.
 pub(super) struct Responses {
     /// When alerts fired or resolved, ascending, in microseconds.
-    changes: Vec<i64>,
+    changes: Vec<Timestamp>,
     /// Whether each request is repeated as recorded. If not, `failures` get the periods of
     /// `outages` instead of those of single groups, and most responses take no time.
     is_per_group: bool,
@@ -67,10 +67,10 @@ pub(super) struct Responses {
 impl Responses {
     pub(super) fn new(history: &RecordedHistory) -> Self {
         let is_change = |event: &&Event| {
-            matches!(event.what, EventKind::Fires { is_known: false, .. } | EventKind::Ends { .. })
+            matches!(event.kind, EventKind::Fires { is_known: false, .. } | EventKind::Ends { .. })
         };
-        let mut changes: Vec<i64> =
-            history.events.iter().filter(is_change).map(|it| it.at).collect();
+        let mut changes: Vec<Timestamp> =
+            history.events.iter().filter(is_change).map(|event| event.at).collect();
         changes.sort_unstable();
         Self {
             changes,
@@ -120,24 +120,24 @@ impl Responses {
             integration: history.text(notification.integration).into_owned(),
             group_key: history.text(notification.group_key).into_owned(),
         };
-        let first_attempt = now - Duration::from_micros(notification.took_us);
+        let first_attempt = now - notification.took();
         let last_attempt = match notification.attempts {
             1 => first_attempt,
             _ => now - Duration::from_micros(notification.outcome.last_attempt_us),
         };
-        if notification.attempts > 1 || !notification.error.is_empty() {
+        if notification.attempts > 1 || !notification.is_delivered() {
             self.retrying(&target, first_attempt);
         }
-        if !notification.error.is_empty() {
+        if !notification.is_delivered() {
             return notification
                 .outcome
                 .is_final
                 .then(|| self.refuse(&target, notification, last_attempt, now))?;
         }
-        let next = self.changes.partition_point(|at| *at < last_attempt.as_micros());
+        let next = self.changes.partition_point(|at| *at < last_attempt);
         if self.is_per_group
             || now.since(last_attempt) > SLOW
-            || self.changes.get(next).is_some_and(|at| *at < now.as_micros())
+            || self.changes.get(next).is_some_and(|at| *at < now)
         {
             let Target { receiver, integration, group_key } = target.clone();
             let (from, until) = (last_attempt, now);

@@ -19,10 +19,14 @@ fn labels(n: u64, padding: usize) -> Labels {
     Labels::from_pairs([("alertname", format!("a{n}")), ("padding", "x".repeat(padding))])
 }
 
-/// Returns three files. Each second an alert fires, and the one from ten seconds ago resolves.
 fn files(padding: usize) -> Vec<(String, Vec<u8>)> {
+    files_with(&|n| labels(n, padding))
+}
+
+/// Returns three files. Each second an alert fires, and the one from ten seconds ago resolves.
+fn files_with(labels: &dyn Fn(u64) -> Labels) -> Vec<(String, Vec<u8>)> {
     let alert = |n| Alert {
-        labels: labels(n, padding),
+        labels: labels(n),
         annotations: Labels::from_pairs([("summary", format!("s{n}")), ("same", "text".into())]),
         generator_url: "http://p/g".into(),
         starts_at: Stamp::utc(at(n)),
@@ -72,7 +76,7 @@ fn events_of(stored: &StoredHistory, query: HistoryFilter) -> Value {
 
 fn episodes(history: &RecordedHistory, query: &HistoryFilter) -> String {
     let mut json = Json::default();
-    json.list(history.problems(query), |json, it| episode_json(json, history, &it));
+    json.list(history.episodes(query), |json, it| episode_json(json, history, &it));
     json.text
 }
 
@@ -98,16 +102,15 @@ fn a_period_that_does_not_fit_keeps_its_end_and_says_so() {
         let cut = history.loaded_since().expect("it is cut");
         let gap = history.gaps(at(0), until)[0];
         assert_eq!((gap.from, gap.until, gap.cause), (at(0), cut, GapCause::NotLoaded));
-        assert!(history.problems[0].contains("the result is incomplete"));
+        assert!(history.read_errors()[0].contains("the result is incomplete"));
         let limit = until.since(cut).as_secs() as usize - 1;
         assert!(limit > query.limit, "only {limit} episodes are after the cut");
         let after = HistoryFilter { limit, ..query.clone() };
         assert!(episodes(&history, &after) == episodes(&RecordedHistory::read(files(1)), &after));
-        let earlier =
-            history.problems(&all()).into_iter().filter(|it| it.starts_at < cut.as_micros());
+        let earlier = history.episodes(&all()).into_iter().filter(|it| it.starts_at < cut);
         assert!((9..=10).contains(&earlier.count()), "the alerts that fire at the cut");
         let (history, found, _) = problems(&stored(1, SMALL), &query);
-        assert_eq!((found.len(), history.problems.len()), (100, 0));
+        assert_eq!((found.len(), history.read_errors().len()), (100, 0));
     }
 }
 
@@ -116,7 +119,7 @@ fn a_query_about_one_alert_covers_all_files() {
     let query = HistoryFilter { fingerprint: Some(labels(1995, 1).fingerprint().0), ..all() };
     let history = stored(1, SMALL).read(&query);
     assert_eq!(history.loaded_since(), None);
-    assert_eq!(history.text(history.alerts[0].1), "http://p/g");
+    assert_eq!(history.generator_url(history.alerts().next().expect("an alert").0), "http://p/g");
     assert_eq!(episodes(&history, &query), episodes(&RecordedHistory::read(files(1)), &query));
 }
 
@@ -131,10 +134,9 @@ fn a_file_or_a_response_that_is_too_large_is_reported() {
 
 #[test]
 fn a_report_with_too_many_alert_names_keeps_its_totals() {
-    let mut history = stored(1, usize::MAX).read(&all());
-    for (n, (labels, _)) in history.alerts.iter_mut().enumerate() {
-        *labels = Labels::from_pairs([("alertname", format!("{n:01000}"))]);
-    }
+    let files = files_with(&|n| Labels::from_pairs([("alertname", format!("{n:01000}"))]));
+    let files = files.into_iter().map(LazyFile::in_memory).collect();
+    let history = StoredHistory { files, bytes_max: usize::MAX }.read(&all());
     let report = Report::new(&history, (at(0), END), &Clock::Offset(0), None);
     assert!(report.rows.len() < 6000 && report.receivers[0].notifications == 6000);
     assert!(report.notes()[0].contains("too many alert names"));

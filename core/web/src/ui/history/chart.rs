@@ -46,14 +46,14 @@ struct Mark<'a> {
     x: f64,
     /// The shape: an index into [`MARKS`], or [`FAILED`].
     id: usize,
-    at: i64,
+    at: Timestamp,
     receiver: &'a str,
     others: usize,
 }
 
 impl Mark<'_> {
     fn title(&self, cx: Context<'_>) -> String {
-        let clock = cx.clock(Timestamp::from_micros(self.at));
+        let clock = cx.clock(self.at);
         let what = if self.id == FAILED { " failed" } else { "" };
         match self.others {
             0 => format!("{}{what}, {clock}", self.receiver),
@@ -76,8 +76,8 @@ pub(super) fn chart(
     query: &[(&str, &str)],
 ) -> Markup {
     let (hours, nights) = (ticks(cx, since, end), nights(cx, since, end));
-    let (since, until) = (since.as_micros(), end.as_micros());
-    let place = |at: i64| (at - since) as f64 / (until - since).max(1) as f64 * 100.0;
+    let offset = |at: Timestamp| at.as_micros() - since.as_micros();
+    let place = |at| offset(at) as f64 / offset(end).max(1) as f64 * 100.0;
     let mut symbols = String::from("<symbol id=\"grid\">");
     for (from, to) in nights {
         let (x, width) = (place(from), place(to) - place(from));
@@ -85,8 +85,8 @@ pub(super) fn chart(
             &format!("<rect class=\"night\" x=\"{x:.2}%\" width=\"{width:.2}%\" height=\"46\"/>");
     }
     for gap in gaps {
-        let x = place(gap.from.as_micros());
-        let width = place(gap.until.as_micros()) - x;
+        let x = place(gap.from);
+        let width = place(gap.until) - x;
         symbols += &format!(
             "<rect class=\"gap\" x=\"{x:.2}%\" width=\"{width:.2}%\" y=\"43\" height=\"3\"/>"
         );
@@ -124,7 +124,7 @@ pub(super) fn chart(
 }
 
 /// Returns the ticks of the time axis with their labels.
-fn ticks(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(i64, String)> {
+fn ticks(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(Timestamp, String)> {
     const HOUR: i64 = 3600;
     const DAY: i64 = 24 * HOUR;
     let span = until.since(since).as_secs().cast_signed();
@@ -139,10 +139,10 @@ fn ticks(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(i64, Strin
         let local = cx.zone.civil(at);
         if step >= DAY { cx.day(at) } else { format!("{:02}:{:02}", local.hour, local.minute) }
     };
-    times.into_iter().map(|at| (at.as_micros(), label(at))).collect()
+    times.into_iter().map(|at| (at, label(at))).collect()
 }
 
-fn nights(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(i64, i64)> {
+fn nights(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(Timestamp, Timestamp)> {
     let (first, last) = (cx.zone.day(since) - 1, cx.zone.day(until));
     if last - first > NIGHTS_MAX {
         return Vec::new();
@@ -150,7 +150,7 @@ fn nights(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(i64, i64)
     let (begins, ends) = NIGHT;
     let night = |day| {
         let (from, to) = (cx.zone.hour_on(day, begins), cx.zone.hour_on(day + 1, ends));
-        (from.max(since).as_micros(), to.min(until).as_micros())
+        (from.max(since), to.min(until))
     };
     (first..=last).map(night).filter(|(from, to)| from < to).collect()
 }
@@ -159,7 +159,7 @@ fn show(
     cx: Context<'_>,
     lane: &Lane<'_>,
     receivers: &[String],
-    place: &dyn Fn(i64) -> f64,
+    place: &dyn Fn(Timestamp) -> f64,
     (until, query): (Timestamp, &[(&str, &str)]),
 ) -> Markup {
     /// The width of a mark, in percent.

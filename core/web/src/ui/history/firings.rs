@@ -2,7 +2,6 @@
 
 use alloc::{string::String, vec::Vec};
 
-use campana_base::time::Timestamp;
 use campana_storage::history::{Episode, HistoryFilter, StoredHistory};
 use campana_template::{LinkStamp, ShortLink};
 use maud::html;
@@ -49,7 +48,7 @@ pub(super) fn page(
     own: &[(&str, &str)],
 ) -> Rendered {
     let (history, until) = (stored.read(query), query.until.unwrap_or(cx.now));
-    let labels = |it: &Episode| &history.alerts[it.alert as usize].0;
+    let labels = |it: &Episode| history.labels(it.alert);
     let mut all = Selection::new(cx, &history, query, filters).into_episodes();
     let mut pairs = [own, &[Choice::PARAMETER]].concat();
     if let Some((token, stamp)) = &choice.link {
@@ -64,7 +63,7 @@ pub(super) fn page(
         all = all.iter().filter(|it| is_its(it)).cloned().collect();
         if let [one] = &all[..] {
             let alert = alloc::format!("{}", labels(one).fingerprint());
-            let at = one.ended_at.map_or(until, Timestamp::from_micros);
+            let at = one.ended_at.unwrap_or(until);
             drop(history);
             return firing::page(cx, stored, &alert, Some(at));
         }
@@ -87,7 +86,7 @@ pub(super) fn page(
                         a href=(episode_link(cx, &history, it, until)) {
                             b { bdi { (subjects::name_of(labels(it))) } } " " bdi { (subject) }
                         }
-                        small { (period(cx, it, until)) " · " (plural(it.told.len(), "notification")) }
+                        small { (period(cx, it, until)) " · " (plural(it.delivered.len(), "notification")) }
                     }
                 } }
             } }

@@ -14,8 +14,9 @@ use campana_integrations::integration::pagers;
 use campana_labels::Labels;
 use campana_snapshot::noise::Report;
 use campana_storage::history::{
-    Episode, EventKind, HistoryFilter, NotificationRecord, PageChange, RecordedHistory,
-    on_call::{AcknowledgementEvent, ESCALATION_REASON, PageEvent},
+    AlertIndex, Episode, HistoryFilter, NotificationReason, NotificationRecord, PageChange,
+    PerAlert, RecordedHistory,
+    on_call::{AcknowledgementEvent, PageEvent},
 };
 
 use crate::ui::{
@@ -37,12 +38,6 @@ const ON_CALL_EVENTS_MAX: usize = 3;
 /// Maximum rows in the history timeline.
 pub(crate) const HISTORY_LANES_MAX: usize = 100;
 
-/// A time as history has it: in microseconds since 1970.
-type Micros = i64;
-
-/// An alert, by its index in [`RecordedHistory::alerts`].
-type AlertIndex = u32;
-
 /// The rows of the timeline.
 pub(super) struct Lanes<'a> {
     /// The first lanes, the most severe first, and the number of the others.
@@ -57,9 +52,9 @@ pub(super) struct Lane<'a> {
     pub(super) labels: Labels,
     pub(super) rank: usize,
     /// When an alert fired, within the period.
-    pub(super) fired: Vec<(Micros, Micros)>,
+    pub(super) fired: Vec<(Timestamp, Timestamp)>,
     /// When the first of them really started, which may be before the period.
-    starts_at: Micros,
+    starts_at: Timestamp,
     alerts: BTreeSet<AlertIndex>,
     /// How many of them fire at the end of the period.
     firing: usize,
@@ -69,7 +64,7 @@ pub(super) struct Lane<'a> {
     subject: String,
     silenced_alerts: BTreeSet<AlertIndex>,
     /// From when until when one was silenced, and by whom.
-    pub(super) silenced: BTreeMap<(Micros, Micros), String>,
+    pub(super) silenced: BTreeMap<(Timestamp, Timestamp), String>,
     on_call: Vec<OnCallEvent>,
     pub(super) notifications: Vec<LaneNotification<'a>>,
 }
@@ -77,7 +72,7 @@ pub(super) struct Lane<'a> {
 /// An escalation step, a page by hand, or the start or end of an acknowledgement.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct OnCallEvent {
-    at: Micros,
+    at: Timestamp,
     text: String,
     /// The number of the lane's alerts that it concerns.
     alerts: usize,
@@ -86,7 +81,7 @@ struct OnCallEvent {
 /// A notification with alerts of a lane.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct LaneNotification<'a> {
-    pub(super) at: Micros,
+    pub(super) at: Timestamp,
     pub(super) receiver: Cow<'a, str>,
     pub(super) is_delivered: bool,
 }
@@ -95,7 +90,7 @@ pub(super) struct LaneNotification<'a> {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct LaneOrder {
     severity_rank: usize,
-    first_fired_at: Micros,
+    first_fired_at: Timestamp,
     /// The lanes are numbered in the order in which they are found.
     number: usize,
 }
@@ -116,13 +111,13 @@ pub(super) struct Totals {
 pub(super) struct Selection<'a> {
     history: &'a RecordedHistory,
     filters: &'a Filters,
-    since: Micros,
-    until: Micros,
+    since: Timestamp,
+    until: Timestamp,
     /// Whether each alert of `history` passes the filters.
-    chosen: Vec<bool>,
+    chosen: PerAlert<bool>,
     episodes: Vec<Episode>,
     /// The notifications of the period, delivered or not, with their times.
-    notifications: Vec<(Micros, &'a NotificationRecord)>,
+    notifications: Vec<(Timestamp, &'a NotificationRecord)>,
     acknowledgements: Vec<AcknowledgementEvent>,
     pages: Vec<PageEvent>,
     is_filtered: bool,
@@ -136,45 +131,39 @@ impl<'a> Selection<'a> {
         filters: &'a Filters,
     ) -> Self {
         let (since, until) = history_filter.span();
-        let is_found = |alert: AlertIndex, annotations: &Labels| {
-            let labels = labels_of(history, alert);
+        let is_found = |labels: &Labels, annotations: &Labels| {
             history_filter.matches(labels)
                 && filters.finds(labels, annotations)
                 && filters.admits_fingerprint(labels)
         };
         // An alert is chosen by its labels, or by the annotations of one of its firings.
-        let all = (0..).take(history.alerts.len());
-        let mut chosen = Vec::from_iter(all.map(|alert| is_found(alert, &Labels::empty())));
-        let mut episodes = history.problems(history_filter);
-        episodes.retain(|&Episode { alert, words: annotations, .. }| {
-            is_found(alert, &history.annotation_set(annotations))
+        let mut chosen = history.per_alert(|labels| is_found(labels, &Labels::empty()));
+        let mut episodes = history.episodes(history_filter);
+        episodes.retain(|&Episode { alert, annotations, .. }| {
+            is_found(history.labels(alert), &history.annotation_set(annotations))
         });
-        episodes.iter().for_each(|episode| chosen[episode.alert as usize] = true);
+        episodes.iter().for_each(|episode| chosen[episode.alert] = true);
         let is_filtered = !history_filter.matchers.is_empty()
             || filters.has_recipient()
-            || chosen.contains(&false);
+            || chosen.values().any(|is_chosen| !is_chosen);
 
         let is_to_recipient =
             |sent: &NotificationRecord| filters.admits_notification(cx.view, history, sent);
-        let events = history.events.iter().filter(|event| (since..=until).contains(&event.at));
-        let notifications = events.filter_map(|event| match event.what {
-            EventKind::Told(index) => Some((event.at, notification(history, index))),
-            _ => None,
-        });
+        let notifications = history.notifications().filter(|(at, _)| (since..=until).contains(at));
         // A notification without alerts passes no filter about alerts.
         let has_chosen = |sent: &NotificationRecord| {
             let mut alerts = alerts_of(history, sent).peekable();
-            (alerts.peek().is_none() && !is_filtered) || alerts.any(|alert| chosen[alert as usize])
+            (alerts.peek().is_none() && !is_filtered) || alerts.any(|alert| chosen[alert])
         };
         let notifications = Vec::from_iter(
             notifications.filter(|(_, sent)| is_to_recipient(sent) && has_chosen(sent)),
         );
         if filters.has_recipient() {
             // A firing stays if it was sent to the recipient, even if every attempt has failed.
-            let failed = notifications.iter().filter(|(_, sent)| !is_delivered(sent));
+            let failed = notifications.iter().filter(|(_, sent)| !sent.is_delivered());
             let failed = BTreeSet::from_iter(failed.flat_map(|(_, sent)| alerts_of(history, sent)));
-            episodes.retain_mut(|Episode { alert, told: delivered, failed: failures, .. }| {
-                delivered.retain(|index| is_to_recipient(notification(history, *index)));
+            episodes.retain_mut(|Episode { alert, delivered, failed: failures, .. }| {
+                delivered.retain(|index| is_to_recipient(history.notification(*index)));
                 !delivered.is_empty() || (*failures > 0 && failed.contains(alert))
             });
         }
@@ -202,27 +191,27 @@ impl<'a> Selection<'a> {
     fn rows(
         &self,
         labels_of_lane: &mut dyn FnMut(AlertIndex) -> Labels,
-    ) -> (Vec<Option<u32>>, usize) {
+    ) -> (PerAlert<Option<u32>>, usize) {
         // First each alert gets the number of its lane. Once all are sorted, that becomes its row.
-        let mut by_alert = alloc::vec![None; self.history.alerts.len()];
+        let mut by_alert = self.history.per_alert(|_| None);
         let (mut order, mut by_labels) = (Vec::new(), Map::new());
         for &Episode { alert, starts_at, .. } in &self.episodes {
-            let number = *by_alert[alert as usize].get_or_insert_with(|| {
+            let number = *by_alert[alert].get_or_insert_with(|| {
                 *by_labels.get_or_insert_with(xxh64(labels_of_lane(alert).as_bytes()), || {
                     let (severity_rank, number) = (SEVERITIES.len() - 1, order.len());
-                    order.push(LaneOrder { severity_rank, first_fired_at: Micros::MAX, number });
+                    order.push(LaneOrder { severity_rank, first_fired_at: Timestamp::MAX, number });
                     number as u32
                 })
             });
             let lane = &mut order[number as usize];
-            let rank = rank_of(severity_of(labels_of(self.history, alert)));
+            let rank = rank_of(severity_of(self.history.labels(alert)));
             lane.severity_rank = lane.severity_rank.min(rank);
             lane.first_fired_at = lane.first_fired_at.min(starts_at.max(self.since));
         }
         order.sort_unstable();
         let mut row_by_number = alloc::vec![0; order.len()];
         (0..).zip(&order).for_each(|(row, lane)| row_by_number[lane.number] = row);
-        by_alert.iter_mut().flatten().for_each(|lane| *lane = row_by_number[*lane as usize]);
+        by_alert.values_mut().flatten().for_each(|lane| *lane = row_by_number[*lane as usize]);
         (by_alert, order.len())
     }
 
@@ -232,20 +221,19 @@ impl<'a> Selection<'a> {
         let (mut grouping, mut packed, mut routes) =
             (GroupingLabels::default(), Vec::new(), Vec::new());
         let mut labels_of_lane = |alert: AlertIndex| {
-            let labels = labels_of(history, alert);
+            let labels = history.labels(alert);
             routes.clear();
             cx.view.config.tree.matches(labels, &mut routes);
             grouping.pack(cx.view, &routes.as_slice().into(), labels, &mut packed);
             Labels::from_packed(&packed)
         };
         let (rows, count) = self.rows(&mut labels_of_lane);
-        let row_of = |alert: AlertIndex| rows[alert as usize].map(|row| row as usize);
+        let row_of = |alert: AlertIndex| rows[alert].map(|row| row as usize);
         let mut lanes = BTreeMap::new();
         for episode in &self.episodes {
             if let Some(row) = row_of(episode.alert).filter(|row| *row < HISTORY_LANES_MAX) {
                 let lane = lanes.entry(row).or_insert_with(|| {
-                    let link =
-                        episode_link(cx, history, episode, Timestamp::from_micros(self.until));
+                    let link = episode_link(cx, history, episode, self.until);
                     Lane::new(labels_of_lane(episode.alert), link)
                 });
                 lane.add(history, episode, (self.since, self.until));
@@ -253,7 +241,7 @@ impl<'a> Selection<'a> {
         }
         let mut lanes = Vec::from_iter(lanes.into_values());
         let common = Vec::from_iter(lanes.iter().map(|lane| {
-            let all = lane.alerts.iter().map(|alert| labels_of(history, *alert));
+            let all = lane.alerts.iter().map(|alert| history.labels(*alert));
             let example = all.clone().next().unwrap_or(&lane.labels);
             subjects::common(&shared_labels(all), example, &lane.labels)
         }));
@@ -268,20 +256,20 @@ impl<'a> Selection<'a> {
             for row in BTreeSet::from_iter(alerts_of(history, sent).filter_map(row_of)) {
                 *receivers.entry(receiver.clone()).or_default() += 1;
                 let Some(lane) = lanes.get_mut(row) else { continue };
-                if history.text(sent.reason) == ESCALATION_REASON {
+                if history.reason(sent) == NotificationReason::EscalationStep {
                     let text =
                         format!("escalated to {}", people::name(&receiver, history.duty(sent)));
                     let alerts = count_in(row, &mut alerts_of(history, sent));
                     lane.on_call.push(OnCallEvent { at, text, alerts });
                 }
-                let (receiver, is_delivered) = (receiver.clone(), is_delivered(sent));
+                let (receiver, is_delivered) = (receiver.clone(), sent.is_delivered());
                 lane.notifications.push(LaneNotification { at, receiver, is_delivered });
             }
         }
         let mut add = |at: Timestamp, text: &str, all: &[AlertIndex]| {
             let rows = BTreeSet::from_iter(all.iter().copied().filter_map(row_of));
             for &row in rows.range(..HISTORY_LANES_MAX) {
-                let (at, alerts) = (at.as_micros(), count_in(row, &mut all.iter().copied()));
+                let alerts = count_in(row, &mut all.iter().copied());
                 lanes[row].on_call.push(OnCallEvent { at, text: text.into(), alerts });
             }
         };
@@ -328,13 +316,13 @@ impl<'a> Selection<'a> {
             counts_pages: integrations.any(|own| pagers().any(|kind| kind == own.name)),
             ..Totals::default()
         };
-        for (at, sent) in self.notifications.iter().filter(|(_, sent)| is_delivered(sent)) {
+        for (at, sent) in self.notifications.iter().filter(|(_, sent)| sent.is_delivered()) {
             totals.notifications += 1;
             totals.late += usize::from(sent.delay() > LATE);
             let integration = self.history.text(sent.integration);
             let is_page = pagers().any(|kind| integration.starts_with(kind))
                 && self.history.notified_alerts(sent).iter().any(|(_, is_resolved)| !is_resolved);
-            let is_night = cx.zone.is_night(Timestamp::from_micros(*at));
+            let is_night = cx.zone.is_night(*at);
             totals.at_night += usize::from(is_night && (is_page || !totals.counts_pages));
         }
         totals
@@ -342,8 +330,8 @@ impl<'a> Selection<'a> {
 
     /// Returns the noise report. Unused silences and routes are known only without filters.
     pub(super) fn report(&self, cx: Context<'_>) -> Report {
-        let period = (Timestamp::from_micros(self.since), Timestamp::from_micros(self.until));
-        let is_chosen = |alert: AlertIndex| self.chosen[alert as usize];
+        let period = (self.since, self.until);
+        let is_chosen = |alert: AlertIndex| self.chosen[alert];
         let is_counted = |sent: &NotificationRecord| {
             self.filters.admits_notification(cx.view, self.history, sent)
         };
@@ -371,7 +359,7 @@ impl Lane<'_> {
             labels,
             rank: SEVERITIES.len() - 1,
             fired: Vec::new(),
-            starts_at: Micros::MAX,
+            starts_at: Timestamp::MAX,
             alerts: BTreeSet::new(),
             firing: 0,
             first_link,
@@ -387,17 +375,17 @@ impl Lane<'_> {
         &mut self,
         history: &RecordedHistory,
         episode: &Episode,
-        (since, until): (Micros, Micros),
+        (since, until): (Timestamp, Timestamp),
     ) {
         let end = episode.ended_at.unwrap_or(until).min(until);
-        self.rank = self.rank.min(rank_of(severity_of(labels_of(history, episode.alert))));
+        self.rank = self.rank.min(rank_of(severity_of(history.labels(episode.alert))));
         self.fired.push((episode.starts_at.max(since), end));
         self.starts_at = self.starts_at.min(episode.starts_at);
         self.alerts.insert(episode.alert);
         self.firing += usize::from(episode.ended_at.is_none());
-        for silence in episode.silences.iter().map(|index| &history.silences[*index as usize]) {
-            let from = silence.starts_at.as_micros().max(since);
-            let to = silence.ends_at.as_micros().min(until);
+        for silence in episode.silences.iter().map(|index| history.silence(*index)) {
+            let from = silence.starts_at.max(since);
+            let to = silence.ends_at.min(until);
             if from < to {
                 self.silenced_alerts.insert(episode.alert);
                 self.silenced.entry((from, to)).or_insert_with(|| short(&silence.created_by, 40));
@@ -417,7 +405,6 @@ impl Lane<'_> {
     /// Summarizes the alerts of a period that ends at `until`, with their silences and their latest
     /// escalation steps and acknowledgements.
     pub(super) fn summary(&self, cx: Context<'_>, until: Timestamp) -> String {
-        let clock = |at: Micros| cx.clock(Timestamp::from_micros(at));
         let mut parts = Vec::from([self.firings(cx, until)]);
         if let Some(((from, _), author)) = self.silenced.first_key_value() {
             let others = if self.silenced.values().any(|other| other != author) {
@@ -426,13 +413,13 @@ impl Lane<'_> {
                 ""
             };
             let part = part_prefix(self.silenced_alerts.len(), self.alerts.len());
-            parts.push(format!("{part}silenced by {author}{others} from {}", clock(*from)));
+            parts.push(format!("{part}silenced by {author}{others} from {}", cx.clock(*from)));
         }
         let latest = &self.on_call[self.on_call.len().saturating_sub(ON_CALL_EVENTS_MAX)..];
         let events = latest.iter().map(|OnCallEvent { at, text, alerts }| {
             match of_total(*alerts, self.alerts.len()) {
-                Some(part) => format!("{text} at {} ({part})", clock(*at)),
-                None => format!("{text} at {}", clock(*at)),
+                Some(part) => format!("{text} at {} ({part})", cx.clock(*at)),
+                None => format!("{text} at {}", cx.clock(*at)),
             }
         });
         parts.extend(events);
@@ -441,7 +428,6 @@ impl Lane<'_> {
 
     /// Summarizes how many alerts fired, how often and when.
     fn firings(&self, cx: Context<'_>, until: Timestamp) -> String {
-        let at = |at: Micros| cx.clock(Timestamp::from_micros(at));
         let (alerts, times) = (self.alerts.len(), self.fired.len());
         let count = match alerts {
             1 if times == 1 => String::new(),
@@ -453,27 +439,17 @@ impl Lane<'_> {
             let part = part_prefix(self.firing, alerts);
             let when =
                 if until < cx.now { format!(" at {}", cx.clock(until)) } else { String::new() };
-            return format!("{count}since {}, {part}still firing{when}", at(self.starts_at));
+            return format!("{count}since {}, {part}still firing{when}", cx.clock(self.starts_at));
         }
         if times == alerts {
             let end = self.fired.iter().map(|(_, to)| *to).max().unwrap_or_default();
-            let [from, until] = [self.starts_at, end].map(Timestamp::from_micros);
-            return count + &cx.period_text(from, until);
+            return count + &cx.period_text(self.starts_at, end);
         }
-        let mut lengths: Vec<u64> =
-            self.fired.iter().map(|(from, to)| to.abs_diff(*from)).collect();
+        let mut lengths: Vec<Duration> =
+            self.fired.iter().map(|(from, to)| to.since(*from).max(from.since(*to))).collect();
         lengths.sort_unstable();
-        format!("{count}typically for {}", long(Duration::from_micros(lengths[times / 2])))
+        format!("{count}typically for {}", long(lengths[times / 2]))
     }
-}
-
-fn labels_of(history: &RecordedHistory, alert: AlertIndex) -> &Labels {
-    let (labels, _) = &history.alerts[alert as usize];
-    labels
-}
-
-fn notification(history: &RecordedHistory, index: u32) -> &NotificationRecord {
-    &history.told[index as usize]
 }
 
 fn alerts_of<'a>(
@@ -481,8 +457,4 @@ fn alerts_of<'a>(
     sent: &'a NotificationRecord,
 ) -> impl Iterator<Item = AlertIndex> + 'a {
     history.notified_alerts(sent).iter().map(|(alert, _)| *alert)
-}
-
-fn is_delivered(sent: &NotificationRecord) -> bool {
-    sent.error.is_empty()
 }

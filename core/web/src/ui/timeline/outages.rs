@@ -43,7 +43,7 @@ impl<'a> Outages<'a> {
         record: &'a NotificationRecord,
     ) -> usize {
         let target = [record.receiver, record.integration].map(|text| history.text(text));
-        let (attempts, has_failed) = (record.attempts as usize, !record.error.is_empty());
+        let (attempts, has_failed) = (record.attempts as usize, !record.is_delivered());
         let earlier = self.open.remove(&target);
         let total = attempts + earlier.as_ref().map_or(0, |outage| outage.attempts);
         if !has_failed && attempts <= 1 {
@@ -51,7 +51,7 @@ impl<'a> Outages<'a> {
             return total;
         }
         // Without an attempt, the duration is the age of a message whose receipt has failed.
-        let took = Duration::from_micros(if attempts > 0 { record.took_us } else { 0 });
+        let took = if attempts > 0 { record.took() } else { Duration::ZERO };
         let from = (at - took).max(self.firing_since);
         let mut outage = earlier.unwrap_or(Outage { from, until: at, attempts: 0, record });
         if has_failed {
@@ -82,9 +82,8 @@ impl Outage<'_> {
         if self.attempts > 1 {
             more += &format!(", {}", plural(self.attempts, "attempt"));
         }
-        let error = history.text(self.record.error);
-        let detail =
-            (!error.is_empty()).then(|| cx.view.config.error_for(cx.actor, &error).into_owned());
+        let error = history.error(self.record);
+        let detail = error.map(|error| cx.view.config.error_for(cx.actor, &error).into_owned());
         let step = Step::new(self.from, "bad", format!("Delivery to {name} failed"), more);
         Step { class: "critical", detail, ..step }
     }

@@ -29,10 +29,14 @@ fn features(history: &RecordedHistory) -> [usize; 4] {
     let events = history.acknowledgement_events(&everything());
     let expiries = events.iter().filter(|it| it.is_expiry).count();
     [
-        history.told.iter().filter(|it| history.text(it.reason) == ESCALATION_REASON).count(),
+        history
+            .notifications()
+            .map(|(_, sent)| sent)
+            .filter(|it| history.reason_text(it) == ESCALATION_REASON)
+            .count(),
         events.len() - expiries,
         expiries,
-        history.alerts.iter().filter(|(labels, _)| labels.get("heartbeat").is_some()).count(),
+        history.label_sets().filter(|labels| labels.get("heartbeat").is_some()).count(),
     ]
 }
 
