@@ -34,8 +34,10 @@ mod replay_input;
 mod rosters;
 pub mod script;
 mod search;
+mod silence_changes;
 mod silences;
 mod stored;
+mod timeline;
 mod write;
 
 use alloc::{format, string::String};
@@ -57,7 +59,9 @@ pub use self::{
     },
     script::replay_input,
     search::{Episode, KINDS},
+    silence_changes::{SilenceChange, SilenceEvent},
     stored::{StoredHistory, WHAT_IF_MEMORY_BYTES, files_until},
+    timeline::{AuditAccess, TimelineEntry, TimelineEvent},
     write::{NotificationFields, Writer},
 };
 #[doc(hidden)]

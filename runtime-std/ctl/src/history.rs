@@ -24,8 +24,8 @@ use campana_model::on_call::{parse_printed_time, typed_time::parse_local};
 use campana_snapshot::noise::Clock;
 use campana_storage::{
     history::{
-        AlertIndex, Gap, HEADER, HistoryFilter, Mute, MuteSource, RecordedHistory,
-        audit::AuditRecord, bundle, files_until, on_call::AnyEvent,
+        AuditAccess, Gap, HEADER, HistoryFilter, RecordedHistory, audit::AuditRecord, bundle,
+        files_until,
     },
     persist::LazyFile,
 };
@@ -159,33 +159,19 @@ fn gaps(history: &RecordedHistory, since: Timestamp, until: Option<Timestamp>) -
 }
 
 /// An event or a record of the audit trail.
-enum Entry<'a> {
-    Event(AnyEvent),
-    Audit(Timestamp, &'a AuditRecord),
+enum Entry<'a, Event> {
+    Event(Event),
+    Audit(&'a AuditRecord),
 }
 
-impl Entry<'_> {
-    const fn time(&self) -> Timestamp {
-        match self {
-            Self::Event(event) => event.time(),
-            Self::Audit(at, _) => *at,
-        }
-    }
-}
-
-/// The mutes that the timeline shows beside its entries.
-#[derive(Default)]
-struct Mutes {
-    recorded: Vec<Mute>,
-    current: Vec<(AlertIndex, MuteSource)>,
-}
-
-/// Returns the entries that the query and `--user` select, oldest first.
-fn entries<'a>(
+/// Returns the entries that the query and `--user` select, oldest first. `events` lists those of
+/// the query with their times.
+fn entries<'a, Event>(
     session: &Session,
     history: &'a RecordedHistory,
     query: &HistoryFilter,
-) -> Result<Vec<Entry<'a>>, Failure> {
+    events: impl FnOnce() -> Vec<(Timestamp, Event)>,
+) -> Result<Vec<(Timestamp, Entry<'a, Event>)>, Failure> {
     let user = session.optional("user");
     let is_about_alerts = query.is_about_some() || query.receiver.is_some();
     if user.is_some() && is_about_alerts {
@@ -196,15 +182,19 @@ fn entries<'a>(
         history.label_sets().any(|labels| labels.get(name).is_some() && query.matches(labels))
     });
     let trail = history.audit_trail(query);
-    filters::check_name(session, "user", trail.iter().filter_map(|it| it.1.user.as_deref()));
+    filters::check_name(
+        session,
+        "user",
+        trail.iter().filter_map(|(_, record)| record.user.as_deref()),
+    );
     let trail = trail.into_iter().filter(|(_, record)| {
         !is_about_alerts && user.is_none_or(|user| record.user.as_deref() == Some(user))
     });
-    let mut trail = trail.map(|(at, record)| Entry::Audit(at, record)).peekable();
+    let mut trail = trail.map(|(at, record)| (at, Entry::Audit(record))).peekable();
     let mut entries = Vec::new();
-    for event in if user.is_none() { history.select_any(query) } else { Vec::new() } {
-        entries.extend(std::iter::from_fn(|| trail.next_if(|it| it.time() < event.time())));
-        entries.push(Entry::Event(event));
+    for (at, event) in if user.is_none() { events() } else { Vec::new() } {
+        entries.extend(std::iter::from_fn(|| trail.next_if(|(other, _)| *other < at)));
+        entries.push((at, Entry::Event(event)));
     }
     entries.extend(trail);
     Ok(entries)
@@ -218,14 +208,12 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
     let query = query(session)?;
     let history = read_period(session, query.since, query.until)?;
     let gaps = gaps(&history, query.since, query.until);
-    let entries = entries(session, &history, &query)?;
-    let mutes = match session.optional("user") {
-        Some(_) => Mutes::default(),
-        None => Mutes {
-            recorded: history.select_mutes(&query),
-            current: current::mutes(session, &history, &query),
-        },
-    };
+    // Whoever has the files may read the audit trail.
+    let entries = entries(session, &history, &query, || {
+        let timeline = history.timeline(&query, AuditAccess::Granted).into_iter();
+        timeline.map(|entry| (entry.at, entry.event)).collect()
+    })?;
+    let mutes = current::mutes(session, &history, &query);
     let layout = session.text("date.format");
     print(&align(&timeline::write(&history, &query, &entries, &mutes, &gaps, layout)))
 }
@@ -244,11 +232,13 @@ pub(crate) fn export(session: &Session) -> Result<(), Failure> {
         }
     }
     let mut out = String::new();
-    for entry in entries(session, &history, &query)? {
+    let records =
+        || history.select_any(&query).into_iter().map(|event| (event.time(), event)).collect();
+    for (at, entry) in entries(session, &history, &query, records)? {
         let mut json = Json::new(Escape::Separators);
         match entry {
             Entry::Event(event) => event.write_json(&mut json, &history),
-            Entry::Audit(at, record) => record.write_json(&mut json, at),
+            Entry::Audit(record) => record.write_json(&mut json, at),
         }
         out += &json.text;
         out.push('\n');

@@ -98,6 +98,12 @@ impl AuditRecord {
         self.facts.author = is_other.then(|| cut(author));
     }
 
+    /// Returns the ID of the silence that the action has updated or expired, if it has.
+    pub(super) fn changed_silence(&self) -> Option<&str> {
+        let is_change = ["silence.update", "silence.expire"].contains(&&*self.action);
+        self.object.split(' ').next().filter(|_| is_change && self.refusal.is_none())
+    }
+
     /// Returns the log event of the record.
     pub fn event(&self) -> Event {
         let Facts { outcome, ends_at, author } = &self.facts;

@@ -6,6 +6,14 @@ use campana_base::time::Timestamp;
 
 use super::{HistoryFilter, RecordedHistory, audit::AuditRecord, detail::Detail};
 
+/// The first byte of an encoded [`Detail::Audit`]: the index of its variant.
+const AUDIT_VARIANT: u8 = 14;
+
+/// Returns whether an encoded detail is an audit record. Others can be too large to decode in vain.
+pub(super) fn is_audit_record(encoded: &[u8]) -> bool {
+    encoded.first() == Some(&AUDIT_VARIANT)
+}
+
 impl RecordedHistory {
     /// Returns the audit records in the period of a query, oldest first. The files must have been
     /// read with [`read`](Self::read).

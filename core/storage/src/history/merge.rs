@@ -50,6 +50,9 @@ pub fn merge(members: &[RecordedHistory], until: Timestamp) -> RecordedHistory {
         chunk.iter().for_each(|(at, record)| write(&mut writer, *at, record));
         bytes.extend(writer.take());
     }
+    // The firings that are open last until then.
+    writer.detail(until, &Detail::Alive);
+    bytes.extend(writer.take());
     let mut merged = RecordedHistory::read([(String::from("merged history"), bytes)].into());
     merged.read_errors.extend(members.iter().flat_map(|member| member.read_errors.iter().cloned()));
     merged

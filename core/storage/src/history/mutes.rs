@@ -12,6 +12,8 @@ use campana_base::time::Timestamp;
 use super::{
     AlertIndex, EventKind, HistoryFilter, Record, RecordedHistory, SilenceIndex,
     detail::{Detail, MuteCause},
+    silence_changes::{SilencedFiring, Versions},
+    timeline::AuditAccess,
 };
 
 /// An alert was muted.
@@ -30,7 +32,7 @@ pub struct Mute {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MuteSource {
-    /// A silence, by its last version.
+    /// A silence, in the version of that time.
     Silence(SilenceIndex),
     /// Anything else.
     Other(MuteCause),
@@ -76,9 +78,23 @@ impl RecordedHistory {
     /// period that were not lifted. The files must have been read with [`read`](Self::read).
     #[doc(hidden)]
     pub fn select_mutes(&self, query: &HistoryFilter) -> Vec<Mute> {
+        let versions = Versions::of(self, AuditAccess::Denied);
+        self.select_mutes_with(query, &self.silenced_firings(query, &versions))
+    }
+
+    /// As [`select_mutes`](Self::select_mutes), given the firings that silences have muted.
+    pub(super) fn select_mutes_with(
+        &self,
+        query: &HistoryFilter,
+        silenced: &[SilencedFiring],
+    ) -> Vec<Mute> {
         let period = query.since..=query.until.unwrap_or(Timestamp::MAX);
         let by_hash = self.selected_by_hash(query);
-        let mut all = self.silence_mutes(query);
+        let mut all = Vec::from_iter(silenced.iter().map(|firing| Mute {
+            at: firing.period.start,
+            alert: firing.alert,
+            source: MuteSource::Silence(firing.version),
+        }));
         let mut add = |at, cause: &MuteCause, hash: &u64| {
             let source = || MuteSource::Other(cause.clone());
             all.extend(by_hash.get(hash).map(|&alert| Mute { at, alert, source: source() }));
@@ -109,37 +125,20 @@ impl RecordedHistory {
 
     /// Returns when flushes found alerts muted, with the hashes of those alerts. On a server, the
     /// files must have been read for a fingerprint, and the mutes are those of that alert.
-    pub fn mutes(&self) -> impl Iterator<Item = (Timestamp, &MuteCause, &[u64])> {
+    fn mutes(&self) -> impl Iterator<Item = (Timestamp, &MuteCause, &[u64])> {
         self.details().filter_map(|(at, detail)| match detail {
             Detail::Muted(cause, hashes) => Some((at, cause, &**hashes)),
             _ => None,
         })
     }
 
-    /// Returns the silences that muted a firing within the period of a query.
-    fn silence_mutes(&self, query: &HistoryFilter) -> Vec<Mute> {
-        let until = query.until.unwrap_or(Timestamp::MAX);
-        // A silence that is still pending has muted nothing.
-        let until = until.min(self.spans.last().map_or(until, |file| file.last));
-        let mut all = Vec::new();
-        for (episode, recorded_at) in self.recorded_episodes(query) {
-            let ended_at = episode.ended_at.unwrap_or(Timestamp::MAX);
-            for index in episode.silences {
-                let silence = self.silence(index);
-                let at = silence.starts_at.max(recorded_at);
-                let is_in_period =
-                    at <= until && at.max(query.since) < silence.ends_at.min(ended_at);
-                let mute = Mute { at, alert: episode.alert, source: MuteSource::Silence(index) };
-                all.extend(is_in_period.then_some(mute));
-            }
-        }
-        all
-    }
-
     /// Returns the last records of the mutes from before a time, by the hashes of alerts that still
     /// fire. The end of a mute is not recorded, but a delivered notification shows it.
     fn lasting_mutes(&self, time: Timestamp) -> BTreeMap<u64, BTreeMap<&MuteCause, Timestamp>> {
         let mut lasting = BTreeMap::<u64, BTreeMap<_, _>>::new();
+        if time <= Timestamp::EPOCH {
+            return lasting;
+        }
         let hash_of = |alert: AlertIndex| self.labels(alert).nflog_hash();
         for (_, record) in (0..self.file_count()).flat_map(|file| self.records(file)) {
             match record {

@@ -31,6 +31,7 @@ use campana_labels::{Labels, LabelsBuilder};
 use campana_model::{digest_key::failed_receiver, nflog, on_call::Duty, silence::Silence};
 
 use super::{
+    audit_trail::is_audit_record,
     chain::Chain,
     coverage::{FileSpan, Gap, GapCause, gaps},
     detail::{Detail, Outcome, State},
@@ -383,6 +384,11 @@ impl RecordedHistory {
             Detail::AfterGap => return span.is_after_gap = true,
             Detail::Outcome(outcome) => return tables.outcome = outcome,
             Detail::Duty(duty) => return tables.duty = Some(duty),
+            Detail::Audit(ref record)
+                if !self.keeps_begun && record.changed_silence().is_none() =>
+            {
+                return;
+            }
             // On a server, only the pages of an alert need these, and their lists can be long.
             Detail::Muted(_, ref mut hashes) if self.is_limited || !self.keeps_begun => {
                 let own = self.alerts.first().filter(|_| is_about_one).map(|it| it.0.nflog_hash());
@@ -625,10 +631,12 @@ impl RecordedHistory {
             }
             tag @ tag::OTHERS.. => {
                 let bytes = reader.bytes();
-                let is_wanted = tag == tag::DETAIL || tag == tag::REPLAY_DETAIL && self.keeps_begun;
+                let is_about_one = filter.as_ref().is_some_and(AlertFilter::is_about_one);
+                // The timeline of an alert says who has changed its silences.
+                let is_needed = self.keeps_begun || is_about_one && is_audit_record(bytes);
+                let is_wanted = tag == tag::DETAIL || tag == tag::REPLAY_DETAIL && is_needed;
                 // A later version may have details that this one does not know.
                 if is_wanted && let Ok(detail) = postcard::from_bytes(bytes) {
-                    let is_about_one = filter.as_ref().is_some_and(AlertFilter::is_about_one);
                     self.detail(at(*time), detail, bytes.len(), is_about_one);
                 }
                 return;
@@ -660,6 +668,12 @@ impl RecordedHistory {
     /// Returns when the first file began.
     pub fn begins_at(&self) -> Option<Timestamp> {
         self.spans.first().map(|file| file.began)
+    }
+
+    /// Returns the last instant of which the files have a record.
+    pub(super) fn recorded_until(&self) -> Timestamp {
+        // A record has whole microseconds.
+        self.spans.last().map_or(Timestamp::MAX, |file| file.last + Duration::from_nanos(999))
     }
 
     /// Returns whether the files are from a server that was still recording.

@@ -140,7 +140,8 @@ impl RecordedHistory {
         // A peer's notification is recorded when its log entry arrives, which is later.
         for index in 0..found.len() {
             let event = found[index];
-            if matches!(event.kind, EventKind::Notification(it) if self.notification(it).is_by_peer())
+            if let EventKind::Notification(sent) = event.kind
+                && self.notification(sent).is_by_peer()
             {
                 let later = found[..index].iter().rev().take_while(|it| it.at > event.at).count();
                 found[index - later..=index].rotate_right(1);

@@ -10,7 +10,7 @@ use campana_base::time::Timestamp;
 use campana_labels::index::Index;
 use campana_model::silence::Silence;
 
-use super::{Episode, PerAlert, RecordedHistory, SilenceIndex};
+use super::{Episode, PerAlert, RecordedHistory, SilenceIndex, TICK};
 
 /// Indexes silences by their positions in a sequence.
 fn index_of<'a>(silences: impl Iterator<Item = &'a Silence>) -> Index<usize> {
@@ -37,7 +37,9 @@ impl RecordedHistory {
         let (index, mut candidates) = (index_of(last.iter().map(|(own, _)| *own)), Vec::new());
         for episode in episodes {
             let labels = self.labels(episode.alert);
-            let until = episode.ended_at.unwrap_or(Timestamp::MAX);
+            // A silence that is still pending has muted nothing.
+            let until =
+                episode.ended_at.unwrap_or(Timestamp::MAX).min(self.recorded_until() + TICK);
             index.candidates(labels, &mut candidates);
             let muting = candidates.iter().map(|found| last[*found]).filter(|(silence, _)| {
                 silence.starts_at.as_micros() < until.as_micros()

@@ -528,7 +528,7 @@ fn steps(
 fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) -> Vec<Step> {
     let period = Timestamp::EPOCH..Timestamp::MAX;
     let records = Records { cx, history, labels, period, clock: &|at| cx.clock(at) };
-    let mut steps = records.steps();
+    let mut steps = records.steps().events;
     steps.extend(steps.first().map(|it| records.gaps(it.at, cx.now)).unwrap_or_default());
     steps.sort_by_key(|it| it.at);
     steps.split_off(steps.len().saturating_sub(STEPS_MAX))

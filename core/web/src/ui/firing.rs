@@ -1,6 +1,6 @@
 //! The page of one firing in history, and its text for a postmortem.
 
-use alloc::{borrow::ToOwned as _, collections::BTreeSet, format, string::String, vec::Vec};
+use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::time::Duration;
 
 use campana_base::time::Timestamp;
@@ -20,7 +20,7 @@ use super::{
     layout::{self, Head, Tab, labelled_icon, severity_icon},
     markdown::{escape, with_links},
     rendered::Rendered,
-    timeline::{self, Records, Step},
+    timeline::{self, Records, Step, Steps},
 };
 
 /// The maximum number of steps on the page. Beyond it, those in the middle are left out.
@@ -126,19 +126,11 @@ impl Firing<'_> {
         let records = Records { cx, history, labels, period: from..until, clock };
         let (start, end) = (self.start(), self.end().unwrap_or(cx.now));
         // The sort is stable. At equal times, a request stands before the notification it causes.
-        let mut steps = records.answers();
-        steps.retain(|it| it.at <= end);
-        let is_relevant = |it: &Step| it.at <= end || it.icon != "hush" && it.icon != "ring";
-        steps.extend(records.steps().into_iter().filter(is_relevant));
-        let silences = self.episode.silences.iter().map(|it| history.silence(*it));
-        // The silences from before the firing are in no record of its period.
-        let older = history
-            .silences()
-            .map(|(_, version)| version)
-            .filter(|version| version.updated_at < from);
-        let older = BTreeSet::from_iter(older.map(|version| &version.id));
-        let earlier = silences.filter(|silence| older.contains(&silence.id));
-        steps.extend(earlier.map(|it| records.silenced(it.starts_at.max(start), it)));
+        let Steps { answers: mut steps, events } = records.steps();
+        steps.retain(|step| step.at <= end);
+        let is_relevant =
+            |step: &Step| step.at <= end || step.icon != "hush" && step.icon != "ring";
+        steps.extend(events.into_iter().filter(is_relevant));
         steps.extend(records.gaps(start, end));
         steps.sort_by_key(|it| it.at);
         if let Some(count @ 1..) = steps.len().checked_sub(STEPS_MAX) {

@@ -6,15 +6,18 @@ use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::ops::Range;
 
 use campana_base::time::Timestamp;
+use campana_config::access::Permission;
 use campana_labels::Labels;
 use campana_model::{
     alert::Entry,
-    on_call::{Acknowledgement, ManualEscalation},
+    on_call::{Acknowledgement, Duty, ManualEscalation},
     silence::Silence,
 };
 use campana_storage::history::{
-    AlertIndex, EventKind, GapCause, HistoryFilter, MuteCause, NotificationReason,
-    NotificationRecord, PageChange, RecordedHistory, Resolution, on_call::ESCALATION_REASON,
+    AuditAccess, Event, EventKind, GapCause, HistoryFilter, MuteCause, MuteSource,
+    NotificationReason, NotificationRecord, PageChange, RecordedHistory, Resolution, SilenceChange,
+    SilenceEvent, TimelineEntry, TimelineEvent,
+    on_call::{AnyEvent, ESCALATION_REASON, PageEvent},
 };
 use maud::{Markup, html};
 
@@ -57,6 +60,61 @@ pub(super) struct Records<'a> {
     pub(super) period: Range<Timestamp>,
     /// Formats the times within the text of a step.
     pub(super) clock: &'a dyn Fn(Timestamp) -> String,
+}
+
+/// The steps of one alert from history.
+#[derive(Default)]
+pub(super) struct Steps {
+    /// All but the `answers`, oldest first.
+    pub(super) events: Vec<Step>,
+    /// The creation and the expiry of acknowledgements, manual escalations and pages by hand. The
+    /// page of a current alert takes those from memory, because history lags by some seconds.
+    pub(super) answers: Vec<Step>,
+}
+
+/// A delivered notification.
+#[derive(Clone, Copy)]
+struct Delivery<'a> {
+    at: Timestamp,
+    sent: &'a NotificationRecord,
+    duty: Option<&'a Duty>,
+    /// Its attempts in all flushes.
+    attempts: usize,
+}
+
+impl Steps {
+    fn add_on_call(&mut self, event: AnyEvent) {
+        match event {
+            AnyEvent::Escalation(event) => self.answers.push(escalated(&event.escalation)),
+            AnyEvent::Acknowledgement(event) => {
+                let own = &event.acknowledgement;
+                self.answers.push(match event.is_expiry {
+                    true => ended(own.ends_at, &own.created_by, " was ended"),
+                    false => acknowledged(own),
+                });
+            }
+            AnyEvent::Coverage(event) if event.is_timeout() => {
+                self.answers.push(ended(event.at, &event.created_by, " ran out"));
+            }
+            AnyEvent::Coverage(event) => {
+                let (_, how) = event.reason();
+                let step = ended(event.at, &event.created_by, &format!(" {how}"));
+                self.events.push(Step { icon: "info", ..step });
+            }
+            AnyEvent::IgnoredReply(event) => {
+                let (_, why) = event.reason();
+                let what =
+                    format!("A reply from {} acknowledged nothing", short(event.author(), 60));
+                self.events.push(Step::new(event.at, "info", what, format!(": {why}")));
+            }
+            AnyEvent::Event(_) | AnyEvent::Page(_) | AnyEvent::Override(_) => {}
+        }
+    }
+}
+
+fn resolved(at: Timestamp, how: Resolution) -> Step {
+    let more = if how == Resolution::Silent { ": its sender stopped refreshing it" } else { "" };
+    Step::new(at, "ok", "Resolved".to_owned(), more.to_owned())
 }
 
 fn quoted(comment: &str) -> String {
@@ -135,51 +193,62 @@ pub(super) fn stored_pages(cx: Context<'_>, entry: &Entry, since: Timestamp) -> 
 }
 
 impl Records<'_> {
-    /// Returns the steps, oldest first, without the creation and the expiry of acknowledgements,
-    /// manual escalations and pages by hand. The page of a current alert has those from memory.
-    pub(super) fn steps(&self) -> Vec<Step> {
-        let (history, all) = (self.history, HistoryFilter::default());
-        let mut steps = self.events();
-        for it in history.coverage_events(&all).into_iter().filter(|it| !it.is_timeout()) {
-            let what = format!("The acknowledgement of {}", short(&it.created_by, 60));
-            let step = Step::new(it.at, "info", what, format!(" {}", it.reason().1));
-            steps.extend(self.is_its(it.at, &it.alerts).then_some(step));
-        }
-        for it in history.ignored_replies(&all).iter().filter(|it| self.is_its(it.at, &it.alerts)) {
-            let what = format!("A reply from {} acknowledged nothing", short(it.author(), 60));
-            steps.push(Step::new(it.at, "info", what, format!(": {}", it.reason().1)));
-        }
-        let mutes = history.mutes().filter(|(at, ..)| self.period.contains(at));
-        steps.extend(mutes.map(|(at, cause, _)| muted(at, cause)));
-        steps.sort_by_key(|it| it.at);
-        steps
-    }
-
-    /// Returns the steps that [`steps`](Self::steps) leaves out.
-    pub(super) fn answers(&self) -> Vec<Step> {
-        let (history, all, mut steps) = (self.history, HistoryFilter::default(), Vec::new());
-        let events = history.escalation_events(&all);
-        let own = events.iter().filter(|it| self.is_its(it.at, &it.alerts));
-        steps.extend(own.map(|it| escalated(&it.escalation)));
-        for event in history.page_events(&all) {
-            let (update, is_original) = (&event.update, self.is_its(event.at, &event.originals));
-            // A peer's page is recorded before its alert, and so before the period.
-            if is_original || event.alerts.iter().any(|alert| self.is_it(*alert)) {
-                let texts = [&*update.receiver, &*update.created_by, &*update.text];
-                steps.push(page_changed(event.at, update.change, texts, is_original));
+    /// Returns the steps, oldest first.
+    pub(super) fn steps(&self) -> Steps {
+        let history = self.history;
+        let fingerprint = Some(self.labels.fingerprint().0);
+        let query = HistoryFilter { fingerprint, limit: usize::MAX, ..HistoryFilter::default() };
+        let access =
+            if self.cx.may(Permission::Admin) { AuditAccess::Granted } else { AuditAccess::Denied };
+        let firings = history.episodes_of_one();
+        let started_at = |at: Timestamp| {
+            let begun = &firings[..firings.partition_point(|(_, recorded_at)| *recorded_at <= at)];
+            begun.last().map_or(Timestamp::EPOCH, |(firing, _)| firing.starts_at)
+        };
+        let own = firings.iter().filter(|(_, recorded_at)| self.period.contains(recorded_at));
+        let mut all = Steps::default();
+        all.events.extend(own.map(|(firing, _)| fired(firing.starts_at, self.labels)));
+        let mut outages = Outages::default();
+        outages.begin_firing(self.period.start);
+        for TimelineEntry { at, event } in history.timeline(&query, access) {
+            match event {
+                TimelineEvent::Other(AnyEvent::Page(page)) => all.answers.extend(self.page(&page)),
+                TimelineEvent::Other(AnyEvent::Event(Event {
+                    kind: EventKind::Ends { ended_at, how, .. },
+                    ..
+                })) => {
+                    // A firing can end at the instant at which the next one is recorded.
+                    let is_own = self.period.start < at && at <= self.period.end;
+                    all.events.extend(is_own.then(|| resolved(ended_at, how)));
+                }
+                _ if !self.period.contains(&at) => {}
+                TimelineEvent::Other(AnyEvent::Event(event)) => {
+                    if matches!(event.kind, EventKind::Fires { .. }) && !history.is_update(&event) {
+                        outages.begin_firing(at);
+                    }
+                }
+                TimelineEvent::Other(event) => all.add_on_call(event),
+                TimelineEvent::Notification(sent, duty) => {
+                    let attempts = outages.add(history, at, sent);
+                    let delivery = Delivery { at, sent, duty: duty.as_deref(), attempts };
+                    all.events.extend(
+                        sent.is_delivered().then(|| self.delivery(delivery, started_at(at))),
+                    );
+                }
+                TimelineEvent::Silence(event) => all.events.push(self.silence_changed(at, event)),
+                TimelineEvent::Mute(_, MuteSource::Other(cause)) => {
+                    all.events.push(muted(at, &cause))
+                }
+                TimelineEvent::Mute(_, MuteSource::Silence(version)) => {
+                    // The files that were read may begin after both.
+                    let silence = history.silence(version);
+                    all.events.push(self.silenced(silence.starts_at.max(started_at(at)), silence));
+                }
             }
         }
-        for it in history.acknowledgement_events(&all) {
-            let own = &it.acknowledgement;
-            steps.extend(self.is_its(it.at, &it.alerts).then(|| match it.is_expiry {
-                true => ended(own.ends_at, &own.created_by, " was ended"),
-                false => acknowledged(own),
-            }));
-        }
-        let timeouts = history.coverage_events(&all).into_iter().filter(|it| it.is_timeout());
-        let own = timeouts.filter(|it| self.is_its(it.at, &it.alerts));
-        steps.extend(own.map(|it| ended(it.at, &it.created_by, " ran out")));
-        steps
+        all.events.extend(outages.into_steps(self));
+        all.events.sort_by_key(|step| step.at);
+        all
     }
 
     /// Returns a step for each part of a period without history.
@@ -198,96 +267,45 @@ impl Records<'_> {
         steps.collect()
     }
 
-    pub(super) fn silenced(&self, at: Timestamp, silence: &Silence) -> Step {
-        if silence.ends_at <= at {
-            return Step::new(at, "ring", "A silence expired".to_owned(), String::new());
-        }
+    fn silenced(&self, at: Timestamp, silence: &Silence) -> Step {
         let more = format!(" until {}{}", (self.clock)(silence.ends_at), quoted(&silence.comment));
         Step::new(at, "hush", format!("Silenced by {}", short(&silence.created_by, 60)), more)
     }
 
-    fn is_it(&self, alert: AlertIndex) -> bool {
-        self.history.labels(alert) == self.labels
+    /// Returns the step for a change of a silence. Its comment tells it from other silences.
+    fn silence_changed(&self, at: Timestamp, event: SilenceEvent<'_>) -> Step {
+        let SilenceEvent { silence, change, user } = event;
+        let is_end = matches!(change, SilenceChange::Expired | SilenceChange::RanOut);
+        let was = if change == SilenceChange::RanOut { "" } else { "was " };
+        let mut more = String::new();
+        more.extend((!is_end).then(|| format!(" until {}", (self.clock)(silence.ends_at))));
+        more.extend(user.map(|user| format!(" by {}", short(user, 60))));
+        let what = format!("The silence {was}{}", change.verb());
+        Step::new(at, if is_end { "ring" } else { "hush" }, what, more + &quoted(&silence.comment))
     }
 
-    fn is_its(&self, at: Timestamp, alerts: &[AlertIndex]) -> bool {
-        self.period.contains(&at) && alerts.iter().any(|it| self.is_it(*it))
-    }
-
-    fn events(&self) -> Vec<Step> {
-        let history = self.history;
-        let (mut steps, mut started_at) = (Vec::<Step>::new(), Timestamp::EPOCH);
-        let mut outages = Outages::default();
-        for event in history.events() {
-            let now = event.at;
-            if let EventKind::Fires { starts_at, .. } = event.kind {
-                started_at = starts_at.min(now);
-            }
-            // A firing can end at the instant at which the next one is recorded.
-            let is_end = matches!(event.kind, EventKind::Ends { .. });
-            let Range { start, end } = self.period;
-            if now < start || now > end || now == if is_end { start } else { end } {
-                continue;
-            }
-            match event.kind {
-                EventKind::Fires { alert, is_known, .. }
-                    if self.is_it(alert)
-                        && !history.is_update(event)
-                        && (!is_known || now == start) =>
-                {
-                    steps.push(fired(started_at, self.labels));
-                    outages.begin_firing(now);
-                }
-                EventKind::Ends { alert, ended_at, how }
-                    if self.is_it(alert) && how != Resolution::Again =>
-                {
-                    let more = match how {
-                        Resolution::Silent => ": its sender stopped refreshing it".to_owned(),
-                        _ => String::new(),
-                    };
-                    steps.push(Step::new(ended_at, "ok", "Resolved".to_owned(), more));
-                }
-                EventKind::Notification(index) => {
-                    let sent = history.notification(index);
-                    let mut alerts = history.notified_alerts(sent).iter();
-                    let Some(&(_, has_ended)) = alerts.find(|(alert, _)| self.is_it(*alert)) else {
-                        continue;
-                    };
-                    let attempts = outages.add(history, now, sent);
-                    if sent.is_delivered() {
-                        steps.push(self.delivery(now, (sent, attempts), has_ended, started_at));
-                    }
-                }
-                EventKind::Silence(index, false) => {
-                    let silence = history.silence(index);
-                    if silence.matches(self.labels) {
-                        steps.push(self.silenced(now, silence));
-                    }
-                }
-                _ => {}
-            }
-        }
-        steps.extend(outages.into_steps(self));
-        steps
+    fn page(&self, event: &PageEvent) -> Option<Step> {
+        let PageEvent { at, update, alerts, originals } = event;
+        let is_original = self.period.contains(at) && !originals.is_empty();
+        let texts = [&*update.receiver, &*update.created_by, &*update.text];
+        // A peer's page is recorded before its alert, and so before the period.
+        (is_original || !alerts.is_empty())
+            .then(|| page_changed(*at, update.change, texts, is_original))
     }
 
     /// Returns the name of a notification's recipient and, for a person, the words for the channel.
-    fn recipient(&self, sent: &NotificationRecord) -> (String, String) {
-        let (receiver, duty) = (self.history.text(sent.receiver), self.history.duty(sent));
+    fn recipient(&self, sent: &NotificationRecord, duty: Option<&Duty>) -> (String, String) {
+        let receiver = self.history.text(sent.receiver);
         let is_person = duty.is_some_and(|duty| duty.person.is_some());
         let via = if is_person { format!(" via {}", short(&receiver, 60)) } else { String::new() };
         (people::name(&receiver, duty), via)
     }
 
-    /// Returns the step for a delivered notification. Its `attempts` are those of all flushes.
-    fn delivery(
-        &self,
-        at: Timestamp,
-        (sent, attempts): (&NotificationRecord, usize),
-        has_ended: bool,
-        started_at: Timestamp,
-    ) -> Step {
-        let (history, (name, via)) = (self.history, self.recipient(sent));
+    fn delivery(&self, delivery: Delivery<'_>, started_at: Timestamp) -> Step {
+        let Delivery { at, sent, duty, attempts } = delivery;
+        let (history, (name, via)) = (self.history, self.recipient(sent, duty));
+        // History was read for this alert alone.
+        let has_ended = history.notified_alerts(sent).iter().all(|(_, is_resolved)| *is_resolved);
         let reason = history.reason(sent);
         let mut more = match (has_ended, reason) {
             (true, _) => " of the resolution".to_owned(),
@@ -299,12 +317,11 @@ impl Records<'_> {
         } else if attempts > 1 {
             more += &format!(" after {}", plural(attempts, "attempt"));
         }
-        let duty = history.duty(sent);
-        let takeover = duty.and_then(|it| people::takeover(it, started_at, self.clock));
+        let takeover = duty.and_then(|duty| people::takeover(duty, started_at, self.clock));
         let step =
             (reason == NotificationReason::EscalationStep).then(|| ESCALATION_REASON.to_owned());
         let failed = history.failed_receiver(sent);
-        let fallback = failed.map(|it| format!("fallback for {}", short(&it, 60)));
+        let fallback = failed.map(|name| format!("fallback for {}", short(&name, 60)));
         let reasons = [fallback, step, takeover].into_iter().flatten();
         let reasons = Vec::from_iter(reasons.filter(|_| !has_ended));
         if !reasons.is_empty() {

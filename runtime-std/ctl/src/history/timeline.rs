@@ -1,66 +1,53 @@
 //! The text form of `history show`: one line for each event, mute or gap.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use campana_base::text::export::for_terminal;
 use campana_core::{
     label::Severity,
     time::{Stamp, Timestamp},
 };
-use campana_model::{
-    on_call::{ManualEscalation, Override},
-    silence::Silence,
-};
+use campana_model::on_call::{Duty, ManualEscalation, Override};
 use campana_storage::history::{
     AlertIndex, Event, EventKind, Gap, GapCause, HISTORY_WAIT, HistoryFilter, Lifecycle, MuteCause,
-    MuteSource, NotificationRecord, PageUpdate, RecordedHistory, Resolution, SilenceIndex,
+    MuteSource, NotificationRecord, PageUpdate, RecordedHistory, Resolution, SilenceChange,
+    SilenceEvent, TimelineEvent,
     audit::{AuditRecord, Outcome},
     on_call::{AcknowledgementEvent, AnyEvent, PageEvent},
 };
 
-use super::{Entry, Mutes};
+use super::Entry;
 use crate::{model::ApiTime, session::now, tabs::row};
 
 /// Returns the lines, whose columns end with tabs. `layout` is the format of times.
 pub(super) fn write(
     history: &RecordedHistory,
     query: &HistoryFilter,
-    entries: &[Entry<'_>],
-    mutes: &Mutes,
+    entries: &[(Timestamp, Entry<'_, TimelineEvent<'_>>)],
+    current_mutes: &[(AlertIndex, MuteSource)],
     gaps: &[Gap],
     layout: &str,
 ) -> String {
-    let mut versions = BTreeMap::<_, Vec<SilenceIndex>>::new();
-    for (index, silence) in history.silences() {
-        versions.entry(&*silence.id.0).or_default().push(index);
-    }
-    let timeline = Timeline { history, query, layout, versions };
-    let mut notes = Vec::from_iter(mutes.recorded.iter().map(|mute| {
-        let (verb, cause) = timeline.mute(&mute.source, mute.at);
-        let text = format!("{} {cause}", timeline.alert(mute.alert));
-        (mute.at, timeline.line(mute.at, verb, &text))
-    }));
-    notes.extend(gaps.iter().map(|gap| (gap.from, timeline.gap(gap))));
-    notes.sort_by_key(|(at, _)| *at);
-    let mut notes = notes.into_iter().peekable();
+    let timeline = Timeline { history, query, layout };
+    let mut gaps = gaps.iter().peekable();
     let mut out = String::new();
-    for entry in entries {
-        while let Some((_, line)) = notes.next_if(|(at, _)| *at < entry.time()) {
-            out += &line;
+    for (at, entry) in entries {
+        while let Some(gap) = gaps.next_if(|gap| gap.from < *at) {
+            out += &timeline.gap(gap);
         }
         let (kind, text) = match entry {
-            Entry::Event(event) => timeline.describe_any(event),
-            Entry::Audit(_, record) => describe_action(record, layout),
+            Entry::Event(event) => timeline.describe_entry(event),
+            Entry::Audit(record) => describe_action(record, layout),
         };
-        out += &timeline.line(entry.time(), kind, &text);
+        out += &timeline.line(*at, kind, &text);
     }
-    out.extend(notes.map(|(_, line)| line));
-    for (alert, source) in &mutes.current {
-        let (verb, cause) = timeline.mute(source, Timestamp::MAX);
+    out.extend(gaps.map(|gap| timeline.gap(gap)));
+    for (alert, source) in current_mutes {
+        let (verb, cause) = timeline.mute(source);
         let text = format!("{} is {verb} {cause}", timeline.alert(*alert));
         out += &timeline.line(now(), "now", &text);
     }
-    if entries.is_empty() && mutes.recorded.is_empty() && mutes.current.is_empty() {
+    if entries.is_empty() && current_mutes.is_empty() {
         out += "no matching event is recorded\n";
         if history.is_live() && query.until.is_none() {
             out += &format!("new events appear within {}s\n", HISTORY_WAIT.as_secs());
@@ -106,8 +93,6 @@ struct Timeline<'a> {
     history: &'a RecordedHistory,
     query: &'a HistoryFilter,
     layout: &'a str,
-    /// The indexes of the versions of each silence, ascending, by its id.
-    versions: BTreeMap<&'a str, Vec<SilenceIndex>>,
 }
 
 impl Timeline<'_> {
@@ -127,18 +112,12 @@ impl Timeline<'_> {
         self.line(gap.from, "GAP", &format!("no history until {}: {cause}", self.time(until)))
     }
 
-    /// Returns the verb for a mute, and the words that name its cause at a time.
-    fn mute(&self, source: &MuteSource, at: Timestamp) -> (&'static str, String) {
+    /// Returns the verb for a mute, and the words that name its cause.
+    fn mute(&self, source: &MuteSource) -> (&'static str, String) {
         match source {
             MuteSource::Silence(index) => {
                 let silence = self.history.silence(*index);
-                // Somebody else may have edited the silence since.
-                let indexes = &self.versions[&*silence.id.0];
-                let version_at = |index: &SilenceIndex| self.history.silence(*index);
-                let version = (indexes.iter().map(version_at))
-                    .rfind(|version| version.updated_at <= at)
-                    .unwrap_or_else(|| version_at(&indexes[0]));
-                let byline = byline(&version.created_by, &version.comment);
+                let byline = byline(&silence.created_by, &silence.comment);
                 let until = self.time(silence.ends_at);
                 ("silenced", format!("until {until} {byline} (silence {})", silence.id))
             }
@@ -156,6 +135,18 @@ impl Timeline<'_> {
         let others = labels.iter().filter(|(name, _)| *name != "alertname");
         let name = labels.get("alertname").unwrap_or("(no name)").to_owned();
         others.fold(name, |text, (name, value)| format!("{text} {name}={value}"))
+    }
+
+    fn describe_entry(&self, event: &TimelineEvent<'_>) -> (&'static str, String) {
+        match event {
+            TimelineEvent::Notification(sent, duty) => self.notification(sent, duty.as_deref()),
+            TimelineEvent::Silence(event) => ("silence", self.silence(event)),
+            TimelineEvent::Mute(alert, source) => {
+                let (verb, cause) = self.mute(source);
+                (verb, format!("{} {cause}", self.alert(*alert)))
+            }
+            TimelineEvent::Other(event) => self.describe_any(event),
+        }
     }
 
     fn describe_any(&self, event: &AnyEvent) -> (&'static str, String) {
@@ -240,10 +231,6 @@ impl Timeline<'_> {
                 ("resolved", format!("{} (expired at {at})", self.alert(alert)))
             }
             EventKind::Ends { alert, .. } => ("resolved", self.alert(alert)),
-            EventKind::Notification(index) => self.notification(history.notification(index)),
-            EventKind::Silence(index, _) => {
-                ("silence", self.silence(index, history.silence(index)))
-            }
             EventKind::Config(hash, _) => ("configuration", format!("{hash:016x}")),
             EventKind::Member(name, true) => ("joined", history.text(name).into_owned()),
             EventKind::Member(name, false) => ("left", history.text(name).into_owned()),
@@ -253,12 +240,21 @@ impl Timeline<'_> {
             EventKind::Run(version, _, Lifecycle::Stops) => {
                 ("stop", history.text(version).into_owned())
             }
-            EventKind::Clock(_) | EventKind::Whole(_) => ("", String::new()),
+            EventKind::Notification(_)
+            | EventKind::Silence(..)
+            | EventKind::Clock(_)
+            | EventKind::Whole(_) => {
+                unreachable!("a timeline has these in another form, or not at all")
+            }
         }
     }
 
     /// Describes a notification by one alert that the query selects, the most severe firing one.
-    fn notification(&self, notification: &NotificationRecord) -> (&'static str, String) {
+    fn notification(
+        &self,
+        notification: &NotificationRecord,
+        duty: Option<&Duty>,
+    ) -> (&'static str, String) {
         let (history, alerts) = (self.history, self.history.notified_alerts(notification));
         let is_selected =
             |(alert, _): &&(AlertIndex, bool)| self.query.matches(history.labels(*alert));
@@ -280,7 +276,7 @@ impl Timeline<'_> {
             2 => text += ", with 1 other alert",
             count => text += &format!(", with {} other alerts", count - 1),
         }
-        if let Some(duty) = history.duty(notification) {
+        if let Some(duty) = duty {
             text.extend(duty.person.iter().map(|it| format!(", for {it}")));
             text.extend(duty.selected_by.iter().map(|it| format!(", selected by {it}")));
             text.extend(duty.override_by.iter().map(|it| format!(", override by {it}")));
@@ -296,15 +292,24 @@ impl Timeline<'_> {
         }
     }
 
-    fn silence(&self, index: SilenceIndex, silence: &Silence) -> String {
+    /// Describes a change. Only a new silence is certainly the work of its author.
+    fn silence(&self, &SilenceEvent { silence, change, user }: &SilenceEvent<'_>) -> String {
         let matchers = silence.matcher_sets.iter().flatten().map(ToString::to_string);
-        let matchers = matchers.collect::<Vec<_>>().join(" ");
-        let byline = byline(&silence.created_by, &silence.comment);
-        if silence.ends_at <= silence.updated_at {
-            return format!("expired: {matchers}, created {byline}");
+        let mut text = format!("{}: {}", change.verb(), Vec::from_iter(matchers).join(" "));
+        if !matches!(change, SilenceChange::Expired | SilenceChange::RanOut) {
+            if silence.starts_at > silence.updated_at {
+                text += &format!(" from {}", self.time(silence.starts_at));
+            }
+            text += &format!(" until {}", self.time(silence.ends_at));
         }
-        let verb = if self.versions[&*silence.id.0][0] == index { "created" } else { "changed" };
-        format!("{verb}: {matchers} until {} {byline}", self.time(silence.ends_at))
+        if change == SilenceChange::Created {
+            text += &format!(" {}", byline(&silence.created_by, &silence.comment));
+        }
+        text.extend(user.map(|user| format!(" by {user}")));
+        if change == SilenceChange::Edited && !silence.comment.is_empty() {
+            text += &format!(": {}", silence.comment);
+        }
+        text + &format!(" (silence {})", silence.id)
     }
 }
 

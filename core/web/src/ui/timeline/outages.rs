@@ -73,7 +73,7 @@ impl<'a> Outages<'a> {
 impl Outage<'_> {
     fn step(&self, records: &Records<'_>) -> Step {
         let Records { cx, history, clock, .. } = *records;
-        let (name, mut more) = records.recipient(self.record);
+        let (name, mut more) = records.recipient(self.record, history.duty(self.record));
         let (from, until) = (clock(self.from), clock(self.until));
         if from != until {
             more += &format!(" from {from} until {until}");
