@@ -312,6 +312,8 @@ impl Comparison {
 pub struct WhatIfJob {
     /// The job ID.
     pub number: u64,
+    /// The period that it replays, which ends when it was started.
+    pub period: core::ops::Range<Timestamp>,
     /// The progress, from 0 to 1.
     pub progress: f64,
     /// The comparison or the error; `None` while the job is running.

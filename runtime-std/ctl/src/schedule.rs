@@ -29,6 +29,8 @@ struct Schedule {
     #[serde(skip_serializing_if = "Option::is_none")]
     unknown: Option<String>,
     receivers: Vec<Selection>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    absences: Vec<Absence>,
     shifts: Vec<Shift>,
 }
 
@@ -74,9 +76,12 @@ struct Override {
     away: Option<Absence>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Absence {
+    /// An override has its person beside this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    person: Option<String>,
     starts_at: ApiTime,
     ends_at: ApiTime,
 }
@@ -272,6 +277,13 @@ fn describe(schedule: &Schedule) -> String {
         let source = source.or(shift.away.as_ref().map(|name| format!(" ({name} is away)")));
         let person = who(&shift.person, &shift.unknown) + &source.unwrap_or_default();
         text += &row(&[&start, &end, &person]);
+    }
+    if !schedule.absences.is_empty() {
+        text += "\nAway From\tUntil\tPerson\n";
+    }
+    for Absence { person, starts_at, ends_at } in &schedule.absences {
+        let [start, end] = [starts_at, ends_at].map(|at| local(*at, location));
+        text += &row(&[&start, &end, person.as_deref().unwrap_or_default()]);
     }
     align(&text)
 }

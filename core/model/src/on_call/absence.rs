@@ -55,6 +55,18 @@ impl Absences {
         !self.former.contains(name) && self.periods(name).iter().all(|away| !away.contains(&at))
     }
 
+    /// Returns the absences of all members that overlap a range, the earliest first.
+    pub fn within(&self, range: Range<Timestamp>) -> Vec<(Arc<str>, Range<Timestamp>)> {
+        let mut all = Vec::new();
+        for (name, periods) in &self.away {
+            let own =
+                periods.iter().filter(|away| range.start < away.end && away.start < range.end);
+            all.extend(own.map(|away| (name.clone(), away.clone())));
+        }
+        all.sort_by_key(|(_, away)| away.start);
+        all
+    }
+
     /// Returns the periods in which a member is away.
     pub fn periods(&self, name: &str) -> &[Range<Timestamp>] {
         self.away.get(name).map_or(&[], Vec::as_slice)

@@ -1,7 +1,7 @@
 //! The shifts of a schedule as an iCalendar file (RFC 5545).
 
 use alloc::{format, string::String};
-use core::time::Duration;
+use core::{ops::Range, time::Duration};
 
 use campana_base::{
     hash::fnv1a,
@@ -28,7 +28,7 @@ const UTC_ZONE: [&str; 8] = [
 ];
 
 impl<'a> Roster<'a> {
-    /// Returns the shifts of the next 180 days, or only those of one person, as UTC events.
+    /// Returns the shifts and absences of the next 180 days, or those of one person, as UTC events.
     pub fn calendar(
         &self,
         schedule: &'a OnCallSchedule,
@@ -47,20 +47,32 @@ impl<'a> Roster<'a> {
         for text in UTC_ZONE {
             line(text);
         }
-        for shift in self.shifts(schedule, now..now + CALENDAR_HORIZON) {
-            let person = shift.person.filter(|person| only.is_none_or(|only| **person == *only));
-            let (start, end) = (utc(shift.starts_at), utc(shift.ends_at));
+        let is_wanted = |person: &str| only.is_none_or(|only| person == only);
+        let mut event = |subject: &str, period: Range<Timestamp>, summary: &str| {
+            let (start, end) = (utc(period.start), utc(period.end));
             // An event must last for at least a second.
-            let Some(person) = person.filter(|_| start != end) else { continue };
+            if start == end {
+                return;
+            }
             line("BEGIN:VEVENT");
-            line(&format!("UID:{name}-{:016x}-{start}@campana", fnv1a(person.as_bytes())));
+            line(&format!("UID:{name}-{:016x}-{start}@campana", fnv1a(subject.as_bytes())));
             line(&format!("DTSTAMP:{}", utc(now)));
             line(&format!("DTSTART:{start}"));
             line(&format!("DTEND:{end}"));
-            let reason = shift.away.map(|away| format!(" ({away} is away)")).unwrap_or_default();
-            line(&format!("SUMMARY:{}", escape(&format!("{person} on call for {name}{reason}"))));
+            line(&format!("SUMMARY:{}", escape(summary)));
             line("TRANSP:TRANSPARENT");
             line("END:VEVENT");
+        };
+        for shift in self.shifts(schedule, now..now + CALENDAR_HORIZON) {
+            let Some(person) = shift.person.filter(|person| is_wanted(person)) else { continue };
+            let reason = shift.away.map(|away| format!(" ({away} is away)")).unwrap_or_default();
+            let summary = format!("{person} on call for {name}{reason}");
+            event(&person, shift.starts_at..shift.ends_at, &summary);
+        }
+        let absences = schedule.absences.within(now..now + CALENDAR_HORIZON).into_iter();
+        for (person, period) in absences.filter(|(person, _)| is_wanted(person)) {
+            let summary = format!("{person} is away from {name}");
+            event(&summary, period, &summary);
         }
         line("END:VCALENDAR");
         out

@@ -24,6 +24,8 @@ pub struct Listing {
     next: Option<Arc<str>>,
     /// Each `on_call` receiver, and the receiver that it selects.
     selections: Vec<(Arc<str>, Arc<str>)>,
+    /// The absences of its members in the listed period.
+    absences: Vec<(Arc<str>, Range<Timestamp>)>,
     /// The schedule's shifts in the listed period.
     pub shifts: Vec<Shift>,
     /// The periods between the shifts, each with the reason why nobody can be named.
@@ -71,16 +73,18 @@ impl Listing {
             on_call: None,
             next: None,
             selections: Vec::new(),
+            absences: Vec::new(),
             shifts: Vec::new(),
             unknown: Vec::new(),
         }
     }
 
-    /// Sets whom the schedule selects at the start of the listing.
+    /// Sets whom the schedule selects at the start of the listing, and the absences as of then.
     pub fn select<'a>(&mut self, roster: Roster<'a>, schedule: &'a OnCallSchedule, at: Timestamp) {
         (self.location, self.fallback) = (schedule.location.clone(), schedule.fallback.clone());
         self.on_call = roster.on_call(schedule, at).cloned();
         self.next = roster.next(schedule, at).cloned();
+        self.absences = schedule.absences.within(at..at + TIMELINE);
         let targets = roster.schedules.targets.iter();
         let own = targets.filter(|(_, target)| target.schedule == schedule.name);
         let selection =
@@ -116,6 +120,16 @@ impl Listing {
                 json.text("selects", selected);
             });
         });
+        if !self.absences.is_empty() {
+            json.key("absences");
+            json.list(&self.absences, |json, (person, period)| {
+                json.object(|json| {
+                    json.text("person", person);
+                    json.text("startsAt", &utc_millis(period.start));
+                    json.text("endsAt", &utc_millis(period.end));
+                });
+            });
+        }
         json.key("shifts");
         json.list(rows, |json, (period, shift)| json.object(|json| write_row(json, period, shift)));
     }

@@ -40,6 +40,7 @@ pub(crate) const WHAT_IF_TIME: Duration = Duration::from_secs(600);
 #[derive(Debug, Default)]
 pub(super) struct WhatIfs {
     number: u64,
+    period: core::ops::Range<campana_base::time::Timestamp>,
     phase: Phase,
     /// The call that waits for the first part, which shows whether the job is valid.
     caller: Option<CallId>,
@@ -97,7 +98,12 @@ impl WhatIfs {
         if number != self.number {
             return None;
         }
-        let state = |progress, outcome| WhatIfJob { number, progress, answer: outcome };
+        let state = |progress, outcome| WhatIfJob {
+            number,
+            period: self.period.clone(),
+            progress,
+            answer: outcome,
+        };
         match &self.phase {
             Phase::None => None,
             Phase::Reading(..) => Some(state(0.0, None)),
@@ -164,6 +170,7 @@ impl WhatIfs {
         let until = now.wall;
         let job = WhatIf { files: Vec::new(), config, since, until, settings };
         self.number += 1;
+        self.period = since..until;
         self.began = Some(now.instant);
         self.read_next(Box::new(job), files.into(), Some(history), fx);
         Ok(())

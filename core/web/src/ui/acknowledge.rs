@@ -389,7 +389,9 @@ fn history_link(cx: Context<'_>, query: &Query, resolved: &[&Entry]) -> String {
 fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Markup {
     let mut all = BTreeMap::<_, (_, usize)>::new();
     for entry in firing {
-        for it in cx.view.manual_escalations(entry, entry.alert.starts_at.at) {
+        for it in
+            cx.view.manual_escalations(entry, campana_model::alert::firing::start(&entry.alert))
+        {
             all.entry((it.at, &it.id)).or_insert((it, 0)).1 += 1;
         }
     }

@@ -17,7 +17,7 @@ use campana_model::{
     alert::{self, Entry},
     decision_log::DecisionKind,
     group::Group,
-    health::IntegrationKey,
+    health::{IntegrationKey, State},
     nflog::SkipReason,
     on_call::Duty,
     page_label::is_page,
@@ -300,8 +300,11 @@ fn receiver_list(
 ) -> Markup {
     let mut lines = Vec::new();
     for (group, muted, receiver) in receivers(cx, why, id) {
-        let duty = cx.view.duty((group, receiver), why.entry, cx.now);
-        let Some(status) = notified::delivery_status(cx, (group, receiver), &[id]) else {
+        let status = notified::delivery_status(cx, (group, receiver), &[id]);
+        // Whoever has got the alert keeps the role of that time.
+        let at = status.as_ref().and_then(DeliveryStatus::notified_at).unwrap_or(cx.now);
+        let duty = cx.view.duty((group, receiver), why.entry, at);
+        let Some(status) = status else {
             if *receiver == cx.view.config.tree.route(group.route).receiver
                 && cx.view.config.discards(receiver)
             {
@@ -318,21 +321,8 @@ fn receiver_list(
         });
         let then = if next.is_some_and(|next| next.firing == 0) { "of its end" } else { "again" };
         let (class, icon, text) = match &status {
-            DeliveryStatus::Failing(since) => {
-                let health = cx.view.health.iter().find(|(slot, health)| {
-                    slot.receiver == *receiver
-                        && matches!(health.state, campana_model::health::State::Fails { .. })
-                });
-                let error = health.map_or("", |(_, health)| match &health.state {
-                    campana_model::health::State::Fails { error, .. } => error,
-                    _ => "",
-                });
-                let text = html! {
-                    b { "not notified" } ", failing for " (cx.age(*since)) ": "
-                    (short(&cx.view.config.error_for(cx.actor, error), 200)) ". "
-                    a href=(cx.link("/status", &[]) + "#receivers") { "Receiver status" }
-                };
-                ("to bad", "bad", text)
+            DeliveryStatus::Failing(_) | DeliveryStatus::Partial { .. } => {
+                ("to bad", "bad", failure(cx, (group, receiver), why.entry, status.notified_at()))
             }
             DeliveryStatus::Pending(_) if why.muting.is_muted() => {
                 ("to", "hush", html! { "not notified while the alert is suppressed" })
@@ -392,6 +382,37 @@ fn receiver_list(
                 }
             }
         }
+    }
+}
+
+/// Says why a receiver fails. If it has got the alert all the same, names its integrations.
+fn failure(
+    cx: Context<'_>,
+    (group, receiver): (&Group, &Arc<str>),
+    entry: &Entry,
+    notified_at: Option<Timestamp>,
+) -> Markup {
+    let (mut reached, mut failing) = (Vec::new(), Vec::new());
+    for (integration, logged) in cx.view.receiver_log(&group.key, receiver) {
+        let health =
+            cx.view.health.get(&IntegrationKey { receiver: receiver.clone(), integration });
+        if logged.is_some_and(|logged| logged.fires(entry.nflog_hash)) {
+            reached.push(integration.to_string());
+        } else if let Some(State::Fails { since, error }) = health.map(|health| &health.state) {
+            failing.push((integration, *since, error));
+        }
+    }
+    html! {
+        @match notified_at {
+            Some(at) => { "notified at " (cx.time(at)) " by " (and(&reached)) ", but " },
+            None => { b { "not notified" } ", " },
+        }
+        @for (integration, since, error) in &failing {
+            @if notified_at.is_some() || failing.len() > 1 { b { (integration) } " is " }
+            "failing for " (cx.age(*since)) ": "
+            (short(&cx.view.config.error_for(cx.actor, error), 200)) ". "
+        }
+        a href=(cx.link("/status", &[]) + "#receivers") { "Receiver status" }
     }
 }
 
@@ -473,8 +494,7 @@ fn steps(
     }
     // History records a delivery only once it has finished, so add the failing ones in progress.
     for it in warnings::failing(cx) {
-        let is_failing = |status: &DeliveryStatus| matches!(status, DeliveryStatus::Failing(_));
-        if involved.iter().any(|(_, name, status)| **name == it.receiver && is_failing(status)) {
+        if involved.iter().any(|(_, name, status)| **name == it.receiver && status.is_failing()) {
             let what = format!("{} is failing", it.receiver);
             let more = format!(", retrying since {}", cx.clock(it.since));
             let at = it.since.max(since);

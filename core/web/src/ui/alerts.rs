@@ -12,7 +12,7 @@ use campana_base::{abbreviate::abbreviate, id::AlertId, time::Timestamp};
 use campana_config::access::Permission;
 use campana_integrations::data::quote_meta;
 use campana_labels::{Labels, Regex};
-use campana_model::alert::Entry;
+use campana_model::alert::{Entry, firing};
 use campana_snapshot::{AlertFilter, Scratch};
 use campana_template::subjects_of;
 use maud::{Markup, html};
@@ -32,7 +32,7 @@ use super::{
     notified::{self, ReceiverStatus},
     on_call::{Acknowledged, escalate_link, next_page},
     overview,
-    paging::{PAGE_ALERTS_MAX, Part},
+    paging::{PAGE_ALERTS_MAX, Part, still_listed},
     people,
     problems::{
         Gathered, ListQuery, Order, Problem, Rows, SEVERITIES, States, TABS, gather, headline,
@@ -72,6 +72,8 @@ pub struct Choice {
     open: String,
     /// Whether all rows are expanded.
     all_open: bool,
+    /// The IDs of the problems that the script looks for on all pages.
+    missing: String,
     page: usize,
 }
 
@@ -144,6 +146,7 @@ impl Choice {
             order,
             open: last("open").filter(|open| open != "all").unwrap_or_default(),
             all_open: last("open").is_some_and(|open| open == "all"),
+            missing: last("missing").unwrap_or_default(),
             page: last("page").and_then(|page| page.parse().ok()).unwrap_or(1),
         }
     }
@@ -513,6 +516,7 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
     let part = Part::new(choice.page, gathered.problems.len(), PAGE_GROUPS_MAX);
     gathered.sort(choice.order, part.end());
     let (first, end) = (part.start(), part.end());
+    let listed = still_listed(&choice.missing, gathered.problems.iter().map(|row| row.id(cx.view)));
     let is_single = gathered.problems.len() == 1;
     let problems = &mut gathered.problems[first..end];
     if problems.is_empty() {
@@ -525,7 +529,7 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
         (overview)
         form.pickable #chosen method="get" action=(cx.link("/silences/new", &[])) {
             (layout::no_default_button())
-            div.list #list tabindex="-1" {
+            div.list #list tabindex="-1" data-listed=[listed] {
                 @if by_rank {
                     @for (rank, class) in SEVERITIES.iter().enumerate() {
                         @if rows.iter().any(|row| row.0 == rank) {
@@ -880,7 +884,7 @@ fn line(cx: Context<'_>, entry: &Entry, subject: String, is_mixed: bool) -> Mark
             @if cx.may_act_on(Permission::Silence, &[entry]) {
                 button.bare.only-script type="button" data-hush=(print) { "Silence 1h" }
             } @else { span.only-script {} }
-            span.age.soft { (cx.age(alert.starts_at.at)) }
+            span.age.soft { (cx.age(firing::start(alert))) }
         }
     }
 }

@@ -35,8 +35,9 @@ pub(super) fn to_words(matcher: &Matcher) -> (&'static str, String) {
                 return ("starts with", start);
             }
             let parts: Option<Vec<String>> = value.split('|').map(literal).collect();
-            // `read` trims the values of "one of".
-            match parts.filter(|parts| parts.len() > 1 && parts.iter().all(|it| it.trim() == *it)) {
+            // `read` splits the values of "one of" at commas too, and trims them.
+            let is_plain = |part: &String| part.trim() == part && !part.contains(',');
+            match parts.filter(|parts| parts.len() > 1 && parts.iter().all(is_plain)) {
                 Some(parts) => ("one of", parts.join("|")),
                 None => ("matches", value.to_string()),
             }
@@ -53,7 +54,8 @@ pub(super) fn read(name: &str, operator: &str, value: &str) -> Result<Matcher, R
         "is not" => (Op::NotEqual, value.to_string()),
         "starts with" => (Op::Regex, quote_meta(value) + ".*"),
         "one of" => {
-            let parts: Vec<String> = value.split('|').map(|part| quote_meta(part.trim())).collect();
+            let parts: Vec<String> =
+                value.split(['|', ',']).map(|part| quote_meta(part.trim())).collect();
             (Op::Regex, parts.join("|"))
         }
         "matches" => (Op::Regex, value.to_string()),

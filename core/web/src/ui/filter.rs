@@ -301,7 +301,7 @@ impl Filters {
         is_found
             && self.at_filters.iter().all(|(_, at_filter)| match at_filter {
                 AtFilter::Age { older, than } => {
-                    let age = now.since(entry.alert.starts_at.at);
+                    let age = now.since(campana_model::alert::firing::start(&entry.alert));
                     if *older { age > *than } else { age < *than }
                 }
                 AtFilter::State { is, state } => {

@@ -394,7 +394,8 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
                 b { bdi { (short(&value.escape_debug().to_string(), CHIP_TEXT_MAX)) } }
             } @else {
                 input.value name="value" value=(value) aria-label=(format!("Value of {name}"))
-                    autocomplete="off" spellcheck="false";
+                    autocomplete="off" spellcheck="false"
+                    title=[(operator == "one of").then_some("Separate values with commas or |")];
             }
             button.bare.remove type="submit" name="without" value=(place)
                 aria-label=(format!("Remove {name}")) {

@@ -25,12 +25,28 @@ use super::{
 pub(super) enum DeliveryStatus {
     /// The receiver has been failing since this time.
     Failing(Timestamp),
+    /// One of its integrations has got the alerts, and another is failing.
+    Partial { failing_since: Timestamp, notified_at: Timestamp },
     /// The receiver will be notified at this time.
     Pending(Timestamp),
     /// The receiver was notified at this time.
     Notified(Timestamp),
     /// Time intervals mute the receiver; holds their description.
     Muted(String),
+}
+
+impl DeliveryStatus {
+    /// Returns when an integration of the receiver has got the alerts, if one has.
+    pub(super) const fn notified_at(&self) -> Option<Timestamp> {
+        match *self {
+            Self::Notified(at) | Self::Partial { notified_at: at, .. } => Some(at),
+            Self::Failing(_) | Self::Pending(_) | Self::Muted(_) => None,
+        }
+    }
+
+    pub(super) const fn is_failing(&self) -> bool {
+        matches!(self, Self::Failing(_) | Self::Partial { .. })
+    }
 }
 
 /// A receiver with its notification status.
@@ -127,8 +143,8 @@ pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec
                 let Some((status, got)) = examine(cx, (group, receiver), &alerts) else {
                     continue;
                 };
-                let duty =
-                    || cx.view.duty((group, receiver), cx.view.alerts.get(alerts[0].0)?, cx.now);
+                let at = status.notified_at().unwrap_or(cx.now);
+                let duty = || cx.view.duty((group, receiver), cx.view.alerts.get(alerts[0].0)?, at);
                 add(row as usize - 1, receiver, status, got, &duty);
             }
         }
@@ -160,9 +176,10 @@ pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec
 fn merge(known: &mut DeliveryStatus, other: DeliveryStatus) {
     let rank = |status: &DeliveryStatus| match status {
         DeliveryStatus::Failing(_) => 0,
-        DeliveryStatus::Notified(_) => 1,
-        DeliveryStatus::Pending(_) => 2,
-        DeliveryStatus::Muted(_) => 3,
+        DeliveryStatus::Partial { .. } => 1,
+        DeliveryStatus::Notified(_) => 2,
+        DeliveryStatus::Pending(_) => 3,
+        DeliveryStatus::Muted(_) => 4,
     };
     if rank(&other) < rank(known) {
         *known = other;
@@ -195,12 +212,14 @@ fn examine(
     let stored = || alerts.iter().filter_map(|id| view.alerts.get(id.0));
     let hashes = Vec::from_iter(stored().map(|alert| alert.nflog_hash));
     let (mut last, mut fails, mut got) = (None, None, Vec::new());
+    let mut complete_at = None;
     for (integration, entry) in entries {
         let known = got.len();
         got.extend(hashes.iter().filter(|hash| entry.is_some_and(|it| it.fires(**hash))));
         let own = entry.zip(got.get(known)).map(|(it, hash)| it.sent_at(*hash));
         last = last.max(own);
         if got.len() - known == hashes.len() {
+            complete_at = complete_at.max(own);
             continue;
         }
         let slot = IntegrationKey { receiver: receiver.clone(), integration };
@@ -244,7 +263,11 @@ fn examine(
         return None;
     }
     let muted = || Some(view.intervals_muting(group.route, cx.now)).filter(|it| !it.is_empty());
-    let status = (fails.map(DeliveryStatus::Failing))
+    let failing = fails.map(|failing_since| match complete_at {
+        Some(notified_at) => DeliveryStatus::Partial { failing_since, notified_at },
+        None => DeliveryStatus::Failing(failing_since),
+    });
+    let status = failing
         .or(last.map(DeliveryStatus::Notified))
         .or_else(|| muted().map(|it| DeliveryStatus::Muted(muting_intervals(&it))));
     let due = if is_step { cx.now } else { view.wall_at(group.next_flush) };
@@ -263,6 +286,11 @@ impl ReceiverStatus {
         let (class, icon, meaning, more) = match &self.status {
             DeliveryStatus::Failing(since) => {
                 ("to bad", "bad", alloc::format!("failing for {}", cx.age(*since)), None)
+            }
+            DeliveryStatus::Partial { failing_since, .. } => {
+                let age = cx.age(*failing_since);
+                let meaning = alloc::format!("notified, but an integration is failing for {age}");
+                ("to bad", "bad", meaning, Some("partly".into()))
             }
             DeliveryStatus::Pending(at) => {
                 ("to", "wait", "will be notified".into(), Some(cx.wait(*at)))

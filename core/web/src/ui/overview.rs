@@ -46,8 +46,12 @@ const SKIPPED_LABELS_MIN: usize = 3;
 /// The number of alerts that are [prefetched](prefetch) at a time.
 const PREFETCHED_ALERTS: usize = 8;
 
-/// The labels that say where a failure is. Their values rank as if they were twice as frequent,
-/// because many labels that only describe the exporter are frequent in a storm too.
+/// A label value that all but one in this many alerts have tells few of them apart, and ranks last
+/// unless it is a location.
+const USUAL_SHARE: usize = 10;
+
+/// The endings of the labels that say where a failure is. Their values rank as if they were twice
+/// as frequent, because many labels that only describe the exporter are frequent in a storm too.
 const LOCATIONS: [&[u8]; 5] = [b"cluster", b"datacenter", b"namespace", b"region", b"zone"];
 
 const ALERT_NAME: &[u8] = b"alertname";
@@ -118,7 +122,7 @@ fn count<'a>(alerts: &[&'a Entry]) -> (Vec<Count<'a>>, Vec<Count<'a>>) {
     let values = columns.into_iter().flat_map(|column| column.counts);
     let values =
         values.filter(|count| count.narrows(total) && count.alerts * RAREST_SHARE >= total);
-    (top(names, NAMES_MAX), top(values.collect(), VALUES_MAX))
+    (top(names, NAMES_MAX, total), top(values.collect(), VALUES_MAX, total))
 }
 
 /// Loads the labels of some alerts into the CPU cache. Here the cache misses overlap, which nearly
@@ -191,8 +195,8 @@ fn candidates<'a>(alerts: &[&'a Entry]) -> Vec<Count<'a>> {
     let is_frequent = |count: &Count<'_>| 3 * count.alerts * RAREST_SHARE >= sampled;
     tally.counts.retain(|count| count.name != ALERT_NAME && is_frequent(count));
     let (common, others) = tally.counts.into_iter().partition(|count| count.alerts == sampled);
-    let (mut chosen, mut clear) = (top(common, COMMON_CANDIDATES_MAX), 0);
-    for count in top(others, CANDIDATES_MAX) {
+    let (mut chosen, mut clear) = (top(common, COMMON_CANDIDATES_MAX, sampled), 0);
+    for count in top(others, CANDIDATES_MAX, sampled) {
         chosen.push(count);
         // A value near the required share may turn out to be too rare.
         clear += usize::from(2 * count.alerts * RAREST_SHARE >= 3 * sampled);
@@ -203,11 +207,15 @@ fn candidates<'a>(alerts: &[&'a Entry]) -> Vec<Count<'a>> {
     chosen
 }
 
-/// Returns the `max` labels of the highest rank, in order.
-fn top<'a>(mut counts: Vec<Count<'a>>, max: usize) -> Vec<Count<'a>> {
+/// Returns the `max` labels of the highest rank among `total` alerts, in order.
+fn top<'a>(mut counts: Vec<Count<'a>>, max: usize, total: usize) -> Vec<Count<'a>> {
     let rank = |count: &Count<'a>| {
-        let weight = if LOCATIONS.contains(&count.name) { 2 } else { 1 };
-        (Reverse(weight * count.alerts), count.name, count.value)
+        let is_location = LOCATIONS.iter().any(|ending| count.name.ends_with(ending));
+        let is_usual = !is_location
+            && count.name != ALERT_NAME
+            && (total - count.alerts) * USUAL_SHARE < total;
+        let weight = if is_location { 2 } else { 1 };
+        (is_usual, Reverse(weight * count.alerts), count.name, count.value)
     };
     if max < counts.len() {
         counts.select_nth_unstable_by_key(max, rank);

@@ -1,6 +1,6 @@
 //! Pagination of long lists.
 
-use alloc::format;
+use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
 use maud::{Markup, html};
 
@@ -60,4 +60,18 @@ impl Part {
             }
         }
     }
+}
+
+/// Returns those of the comma-separated keys in `asked` that are among the keys of `all` rows. The
+/// script asks for the rows that have left its page, to tell a moved one from a removed one.
+pub(super) fn still_listed<Key: AsRef<str>>(
+    asked: &str,
+    all: impl Iterator<Item = Key>,
+) -> Option<String> {
+    if asked.is_empty() {
+        return None;
+    }
+    let asked = BTreeSet::from_iter(asked.split(','));
+    let found = all.filter_map(|key| asked.get(key.as_ref()).copied());
+    Some(Vec::from_iter(found).join(","))
 }

@@ -9,7 +9,7 @@ use alloc::{
 
 use campana_base::{id::AlertId, time::Timestamp};
 use campana_model::{
-    alert::Entry,
+    alert::{Entry, firing},
     on_call::{DueStep, Duty},
 };
 use maud::{Markup, html};
@@ -93,7 +93,7 @@ pub(super) fn holder(
     let step = reached(cx, id, entry)?;
     let channel = cx.view.roster().selected(&step.receiver, cx.now).last();
     let to = receivers.iter().find(|it| it.receiver == *channel.unwrap_or(&step.receiver))?;
-    let since = entry.alert.starts_at.at;
+    let since = firing::start(&entry.alert);
     let takeover = to.duty.as_ref().and_then(|it| takeover(it, since, &|at| cx.clock(at)));
     let reasons = Vec::from_iter(step_reason(cx, entry, &step).into_iter().chain(takeover));
     let is_person = to.duty.as_ref().is_some_and(|it| it.person.is_some());
@@ -104,6 +104,10 @@ pub(super) fn holder(
                 (if is_person { ", paged " } else { ", notified " }) (cx.time(at))
                 @if let Some(part) = of_total(to.notified, to.total) { " for " (part) " alerts" }
                 ", no answer"
+            },
+            DeliveryStatus::Partial { notified_at, .. } if notified_at >= step.due_at => {
+                (if is_person { ", paged " } else { ", notified " }) (cx.time(notified_at))
+                span.crit { ", but one of the integrations is failing" }
             },
             DeliveryStatus::Failing(_) => span.crit { ", not reached: delivery is failing" },
             _ => ", being notified",

@@ -367,7 +367,7 @@ impl<'a> Problem<'a> {
         let mut ranks = Ranks::default();
         let entries = self.alerts.iter().filter_map(|&id| Some((id, view.alerts.get(id.0)?)));
         let keyed = entries.map(|(id, entry)| {
-            ((Reverse(entry.alert.starts_at.at), ranks.of(&entry.alert.labels)), entry, id)
+            ((Reverse(firing::start(&entry.alert)), ranks.of(&entry.alert.labels)), entry, id)
         });
         let mut keyed: Vec<_> = keyed.collect();
         put_first(&mut keyed, count, |(a, one, _), (b, other, _)| {
@@ -488,7 +488,7 @@ pub(super) fn shared_labels<'a>(mut all: impl Iterator<Item = &'a Labels>) -> La
 /// Returns the `count` most severe alerts, the oldest first among equals.
 pub(super) fn worst<'a>(entries: &[&'a Entry], count: usize) -> Vec<&'a Entry> {
     let key = |it: &Entry| {
-        (rank_of(severity_of(&it.alert.labels)), it.alert.starts_at.at, Reverse(it.fingerprint))
+        (rank_of(severity_of(&it.alert.labels)), firing::start(&it.alert), Reverse(it.fingerprint))
     };
     let mut keyed = Vec::from_iter(entries.iter().map(|it| (key(it), *it)));
     put_first(&mut keyed, count, |a, b| a.0.cmp(&b.0));

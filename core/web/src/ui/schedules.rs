@@ -153,13 +153,13 @@ fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
                 div { dt { "Next (backup)" } dd { (who(schedule, next)) } }
             }
             (chart(cx, schedule, &shifts))
+            (remarks::absences(cx, schedule))
             ol.shifts { @for shift in shifts.iter().take(limit) { (row(cx, schedule, shift)) } }
             @if shifts.len() > limit {
                 p.more {
                     a href=(schedule_link(cx.about, Some(name))) { "All " (shifts.len()) " shifts" }
                 }
             }
-            (remarks::absences(cx, schedule))
         }
     }
 }

@@ -37,6 +37,8 @@ pub struct Choice {
     state: State,
     /// The value of `state`, if it is invalid.
     unknown_state: Option<String>,
+    /// The IDs of the silences that the script looks for on all pages.
+    missing: String,
     page: usize,
 }
 
@@ -54,6 +56,7 @@ impl Choice {
             search: last("q").or_else(|| last("search")).unwrap_or_default(),
             state,
             unknown_state: last("state").filter(|it| !it.is_empty() && it != state.as_str()),
+            missing: last("missing").unwrap_or_default(),
             page: last("page").and_then(|page| page.parse().ok()).unwrap_or(1),
         }
     }
@@ -132,6 +135,8 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
     }
     let part = Part::new(choice.page, shown.len(), PAGE_SILENCES_MAX);
     let here = part.of(&shown);
+    let listed =
+        super::paging::still_listed(&choice.missing, shown.iter().map(|silence| &*silence.id.0));
     let hits = if choice.state == State::Expired { Vec::new() } else { hits(cx, here) };
     let to = |state: State| {
         let mut pairs: Vec<(&str, &str)> =
@@ -177,7 +182,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
             } } }
         } @else {
             div.pickable #chosen {
-                div.list #list tabindex="-1" {
+                div.list #list tabindex="-1" data-listed=[listed] {
                     @if choice.state == State::Active && soon > 0 {
                         h2 { "Expiring within 24 hours " span.soft { (soon) } }
                     }

@@ -179,6 +179,8 @@ enum LabelError {
     Syntax { label: String, error: ParseError },
     #[error("{} is not a valid label; use name=value", abbreviate(&_0.to_string()))]
     Operator(Matcher),
+    #[error("the label {} has two values; an alert has only one", abbreviate(_0))]
+    Repeated(String),
 }
 
 /// Parses a label set that the user typed.
@@ -190,6 +192,9 @@ fn labels(cx: Context<'_>, text: &str) -> Result<Labels, LabelError> {
             read.map_err(|error| LabelError::Syntax { label: label.into(), error })?;
         if matcher.op() != Op::Equal {
             return Err(LabelError::Operator(matcher));
+        }
+        if pairs.iter().any(|(name, value)| name == matcher.name() && value != matcher.value()) {
+            return Err(LabelError::Repeated(matcher.name().into()));
         }
         pairs.push((matcher.name().to_string(), matcher.value().to_string()));
     }

@@ -66,7 +66,7 @@ pub(super) fn list(cx: Context<'_>, alerts: &[&Entry], more: impl Fn(&Entry) -> 
                             b { bdi { (name_of(labels)) } }
                         }
                         " " bdi { (subject) }
-                        small { (cx.age(entry.alert.starts_at.at)) (more(entry)) }
+                        small { (cx.age(campana_model::alert::firing::start(&entry.alert))) (more(entry)) }
                     }
                 }
             }

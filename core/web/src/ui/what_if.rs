@@ -5,16 +5,20 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
+use core::time::Duration;
 
-use campana_snapshot::compared::{
-    Changed, Comparison, Counts, Difference, WHAT_IF_ITEMS_MAX, WhatIfJob,
+use campana_base::time::duration::parse_prometheus;
+use campana_snapshot::{
+    compared::{Changed, Comparison, Counts, Difference, WHAT_IF_ITEMS_MAX, WhatIfJob},
+    noise::NIGHT,
 };
 use maud::{Markup, html};
 
 use super::{
     context::Context,
     formatting::{
-        CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, grouped, long, plural, severity_of, short,
+        CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, datetime_local, grouped, long, plural,
+        severity_of, short,
     },
     layout::{self, Head, Tab, icon, severity_icon},
 };
@@ -65,12 +69,15 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
                 "Replays recent alerts with another configuration. No notifications are sent."
             }
         }
-        @if cx.has_history { (config_form(cx)) } @else {
+        @if cx.has_history { (config_form(cx, job)) } @else {
             p { "History is disabled, so there is nothing to replay: "
                 code { "--history.retention" } " or " code { "--history.size-max" } " is 0." }
         }
         @match (job, choice.number) {
-            (Some(job), _) => (job_status(cx, choice, job)),
+            (Some(job), _) => {
+                p #outdated.warning hidden { "The form has changed since this comparison." }
+                (job_status(cx, choice, job))
+            },
             (None, Some(_)) => p.empty {
                 "This result is no longer available. Only the latest comparison is kept."
             },
@@ -81,7 +88,13 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     layout::frame(cx, Head::new(Tab::WhatIf, "What if"), &main)
 }
 
-fn config_form(cx: Context<'_>) -> Markup {
+/// Renders the form, with the period of the `job` whose result is shown.
+fn config_form(cx: Context<'_>, job: Option<&WhatIfJob>) -> Markup {
+    let compared = job.map(|job| job.period.end.since(job.period.start));
+    let is_chosen = |value| match cx.filled("since") {
+        Some(filled) => filled == value,
+        None => compared == parse_prometheus(value).ok(),
+    };
     html! {
         form.card.ask #what-if method="post" action=(cx.link("/what-if", &[])) {
             div.field {
@@ -105,7 +118,7 @@ fn config_form(cx: Context<'_>) -> Markup {
                 label for="since" { "Period" }
                 select.in #since name="since" {
                     @for (value, text) in [("7d", "7 days"), ("24h", "24 hours"), ("14d", "14 days")] {
-                        option value=(value) selected[cx.filled("since") == Some(value)] {
+                        option value=(value) selected[is_chosen(value)] {
                             "the last " (text)
                         }
                     }
@@ -129,21 +142,27 @@ fn job_status(cx: Context<'_>, choice: &Choice, job: &WhatIfJob) -> Markup {
             progress max="1" value=(job.progress) aria-label="Progress" {}
         },
         Some(Err(why)) => html! { p.error role="alert" { "The comparison failed: " (why) } },
-        Some(Ok(comparison)) => compared(cx, choice, job.number, comparison),
+        Some(Ok(comparison)) => compared(cx, choice, job, comparison),
     }
 }
 
-fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> Markup {
+fn compared(cx: Context<'_>, choice: &Choice, job: &WhatIfJob, it: &Comparison) -> Markup {
     let lost: Vec<&Changed> =
         it.changed.iter().filter(|changed| changed.difference == Difference::Lost).collect();
     let count = |tab: &str| it.changed.iter().filter(|changed| tab_of(changed) == tab).count();
     let first = TABS.iter().map(|(word, _)| *word).find(|tab| count(tab) > 0).unwrap_or("gone");
     let known = TABS.iter().any(|(word, _)| *word == choice.tab);
     let tab = if known { &choice.tab } else { first };
-    let id = number.to_string();
+    let id = job.number.to_string();
     let shown: Vec<&Changed> = it.changed.iter().filter(|changed| tab_of(changed) == tab).collect();
     let losses = if it.is_trial { Vec::new() } else { it.losses() };
     html! {
+        p.soft #compared {
+            "The file that was sent at " (cx.time(job.period.end)) ", over the "
+            (long(job.period.end.since(job.period.start))) " before. Night is "
+            (NIGHT.0) ":00 to " (format!("{:02}", NIGHT.1)) ":00 in "
+            (cx.view.config.local.text().unwrap_or("UTC")) ", the server's time zone."
+        }
         @if losses.is_empty() { p { b { (it.headline()) } } }
         @if !losses.is_empty() || !lost.is_empty() {
             ul.trouble aria-label="Check before you use this file" {
@@ -181,7 +200,7 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
         @if shown.is_empty() { p.empty { "No differences of this kind." } } @else {
             section.list aria-label="Differences" { ul.diffs {
                 @for changed in shown.iter().take(WHAT_IF_ITEMS_MAX.min(100)) {
-                    (difference(cx, changed))
+                    (difference(cx, job, changed))
                 }
             } }
             (layout::and_more(shown.len().saturating_sub(100), "difference"))
@@ -193,7 +212,10 @@ fn name(changed: &Changed) -> String {
     short(changed.labels.get("alertname").unwrap_or("no name"), CHIP_TEXT_MAX)
 }
 
-fn difference(cx: Context<'_>, changed: &Changed) -> Markup {
+fn difference(cx: Context<'_>, job: &WhatIfJob, changed: &Changed) -> Markup {
+    // The fields of a period have whole minutes.
+    let [from, to] = [job.period.start, job.period.end + Duration::from_secs(60)]
+        .map(|at| datetime_local(cx, at));
     let filter = all_equal(&changed.labels);
     let others =
         changed.labels.iter().filter(|(name, _)| !["alertname", "severity"].contains(name));
@@ -212,7 +234,7 @@ fn difference(cx: Context<'_>, changed: &Changed) -> Markup {
             (severity_icon(severity_of(&changed.labels)))
             div {
                 @if filter.len() <= CHIP_LINK_MAX {
-                    a href=(cx.link("/history", &[("filter", &filter), ("range", "week")])) {
+                    a href=(cx.link("/history", &[("filter", &filter), ("from", &from), ("to", &to)])) {
                         b { bdi { (name(changed)) } }
                     }
                 } @else { b { bdi { (name(changed)) } } }
@@ -244,7 +266,7 @@ fn numbers(it: &Comparison) -> Markup {
             h2.head #sum {
                 "Notifications: " (change(before, after)) " in total, "
                 (change(night(0), night(1))) " at night "
-                span.soft.end.wideonly { "recorded configuration → this file" }
+                span.soft.end.wideonly { "recorded configuration → compared file" }
             }
             div.wide tabindex="0" role="group" aria-labelledby="sum" { table {
                 thead { tr {

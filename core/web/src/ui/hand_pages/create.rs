@@ -76,7 +76,8 @@ fn form(cx: Context<'_>, mut receivers: Vec<&Receiver>, chosen: Option<&str>) ->
             }
             div.field {
                 label for="summary" { "What is wrong?" }
-                textarea.in #summary name="summary" rows="3" required
+                // After Back the form has a new ID, so a restored text would page again.
+                textarea.in #summary name="summary" rows="3" required autocomplete="off"
                     maxlength=(PAGE_TEXT_CHARS_MAX) { (cx.filled("summary").unwrap_or_default()) }
             }
             (author_field(cx))

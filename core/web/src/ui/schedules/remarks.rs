@@ -1,25 +1,20 @@
 //! What explains a surprising shift on the On-call page: absences, and overrides that cover others.
 
-use alloc::vec::Vec;
-
 use campana_model::on_call::{OnCallSchedule, overlap::Overlap, timeline::TIMELINE};
 use maud::{Markup, html};
 
 use crate::ui::context::Context;
 
-/// Lists the absences of a schedule's people within its timeline.
+/// Lists the absences of a schedule's people within its timeline, and heads the shifts that follow.
 pub(super) fn absences(cx: Context<'_>, schedule: &OnCallSchedule) -> Markup {
-    let mut all = Vec::new();
-    for name in schedule.members() {
-        all.extend(schedule.absences.periods(name).iter().map(|away| (name, away)));
-    }
-    all.retain(|(_, away)| cx.now < away.end && away.start < cx.now + TIMELINE);
-    all.sort_by_key(|(_, away)| away.start);
+    let all = schedule.absences.within(cx.now..cx.now + TIMELINE);
     html! { @if !all.is_empty() {
+        h3.head { "Absences" }
         ul.shifts.absences aria-label="Absences" { @for (name, away) in all { li { div {
             b { bdi { (name) } } span.tag { "away" }
             small { (super::period(cx, away.start, away.end)) }
         } } } }
+        h3.head { "Shifts" }
     } }
 }
 

@@ -29,7 +29,8 @@ async function create(body) {
 // Expires a silence if it is still as shown, and returns it as it was.
 async function expire(shown) {
   const old = await current(shown);
-  await json("DELETE", `/api/v2/silence/${encodeURIComponent(old.id)}`);
+  const expiry = json("DELETE", `/api/v2/silence/${encodeURIComponent(old.id)}`);
+  await confirmed(expiry, old.id, (stored) => stored.status.state === "expired");
   return old;
 }
 
@@ -37,6 +38,7 @@ async function expire(shown) {
 async function each(items, act) {
   const done = [];
   const failed = new Map();
+  const unconfirmedFor = new Set();
   let review;
   for (const item of items) {
     try {
@@ -45,13 +47,16 @@ async function each(items, act) {
       const kind = act === unacknowledge ? "acknowledgement" : "silence";
       const why = error.status === 404 ? `The ${kind} no longer exists` : error.message;
       review ??= error.review;
-      failed.set(why, (failed.get(why) ?? 0) + 1);
+      const text = error.isUnconfirmed ? `${why}. The change may have been made: check the page` : why;
+      if (error.isUnconfirmed) unconfirmedFor.add(text);
+      failed.set(text, (failed.get(text) ?? 0) + 1);
     }
   }
-  const many = items.length > 1;
-  const text = [...failed]
-    .map(([why, count]) => `${many ? `${count} of ${items.length} failed. ` : "Action failed. "}${why}.`)
-    .join(" ");
+  const lead = (why, count) => {
+    const part = items.length > 1 ? `${count} of ${items.length}` : "Action";
+    return `${part} ${unconfirmedFor.has(why) ? "got no response" : "failed"}`;
+  };
+  const text = [...failed].map(([why, count]) => `${lead(why, count)}. ${why}.`).join(" ");
   return { done, text, review };
 }
 
@@ -218,7 +223,8 @@ async function save({ id, matcherSets, ...rest }) {
   const saved = [];
   // The original is replaced last, so that no alert is unmuted in between.
   for (const [i, matchers] of [...(matcherSets ?? [rest.matchers]).entries()].reverse()) {
-    const { silenceID } = await json("POST", "/api/v2/silences", { ...rest, matchers, id: i ? undefined : id });
+    const post = json("POST", "/api/v2/silences", { ...rest, matchers, id: i ? undefined : id });
+    const { silenceID } = await (i || !id ? post : confirmed(post, id, (stored) => stored.endsAt === rest.endsAt));
     saved.push({ id: silenceID, endsAt: rest.endsAt, comment: rest.comment });
   }
   return saved;

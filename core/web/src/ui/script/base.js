@@ -58,15 +58,17 @@ const SESSION =
   "The response did not come from campana: your session with the reverse proxy may have expired. " +
   "Sign in again in another tab, then retry";
 
-// Fetches a URL. Every failure becomes an error with a message for the user.
+// Fetches a URL. Every failure becomes an error with a message for the user, and with `isUnconfirmed` if the server may
+// have made a change all the same.
 async function request(url, options = {}) {
+  const isChange = (options.method ?? "GET") !== "GET";
   let answer;
   let text;
   try {
     answer = await fetch(url, { redirect: "manual", ...options });
     text = await answer.text();
   } catch {
-    throw new Error("The server is unreachable");
+    throw Object.assign(new Error("The server is unreachable"), { isUnconfirmed: isChange });
   }
   const type = answer.headers.get("Content-Type") ?? "";
   // campana's own 401 is JSON, and names the missing permission.
@@ -84,7 +86,9 @@ async function request(url, options = {}) {
   if (typeof why !== "string" || why.length > 1000) why = "";
   const failed = `Server error (${answer.status})${why && `: ${why}`}`;
   const error = new Error(answer.status >= 500 ? failed : why || `The server rejected the request (${answer.status})`);
-  throw Object.assign(error, { status: answer.status, text });
+  // A proxy that gets no response cannot know what the server did.
+  const isUnconfirmed = isChange && [502, 504].includes(answer.status);
+  throw Object.assign(error, { status: answer.status, text, isUnconfirmed });
 }
 
 // The style of an error page would violate the policy of this page.

@@ -13,6 +13,7 @@ function dress(within) {
     ["#take", dressTake],
     ["#settings", dressSettings],
     ["#what-if", dressWhatIf],
+    ["#back", dressBack],
     ["[data-mine]", dressMine],
     ["[data-host]", (host) => host.replaceChildren(location.host)],
   ])) {
@@ -21,6 +22,11 @@ function dress(within) {
     dressed.add(place);
     work(place);
   }
+}
+
+// Makes the link to a list keep the search that the user came from.
+function dressBack(link) {
+  if (document.referrer.split("?")[0] === link.href) link.href = document.referrer;
 }
 
 function dressMine(button) {
@@ -107,11 +113,14 @@ function dressWhatIf(form) {
     problem.textContent = text;
     problem.hidden = !text;
   };
+  const markResult = (isOutdated) => one("#outdated")?.toggleAttribute("hidden", !isOutdated);
+  form.addEventListener("input", () => markResult(true));
   file.addEventListener("change", () => {
     // Unlike Blob.text(), this honours the byte-order mark of a file in UTF-16.
     const reader = new FileReader();
     reader.addEventListener("load", () => {
       config.value = String(reader.result);
+      markResult(true);
     });
     if (file.files[0]) reader.readAsText(file.files[0]);
   });
@@ -122,7 +131,10 @@ function dressWhatIf(form) {
       const files = { config: config.value, extensions: extensions?.value.trim() ? extensions.value : undefined };
       const { id } = await json("POST", `/api/v2/what-if?since=${since.value}`, files);
       await visit(`${prefix}/what-if?id=${id}`);
+      markResult(false);
     } catch (error) {
+      // The result below is that of another file.
+      if (one("#outdated")) await visit(`${prefix}/what-if`);
       say(`${error.message}.`);
     }
   });

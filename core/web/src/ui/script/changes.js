@@ -87,3 +87,15 @@ async function postAttempt(attempt, body, keep = () => {}) {
     keep();
   }
 }
+
+// Waits for a change of a stored silence. If the response is lost, `isDone` decides by what the server has now.
+async function confirmed(change, id, isDone) {
+  try {
+    return await change;
+  } catch (error) {
+    if (!error.isUnconfirmed) throw error;
+    const stored = await json("GET", `/api/v2/silence/${encodeURIComponent(id)}`).catch(() => null);
+    if (!stored || !isDone(stored)) throw error;
+    return { silenceID: id };
+  }
+}

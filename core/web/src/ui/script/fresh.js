@@ -78,6 +78,16 @@ async function loadRow(row, signal) {
   return whole;
 }
 
+// Notes in the `fresh` page which of the rows that it lacks are on other pages. That matters while rows are held.
+async function findMissing(rows, fresh, signal) {
+  const present = rowsOf(fresh);
+  const missing = [...rows.keys()].filter((key) => !present.has(key));
+  if (!missing.length || !one(".paging", fresh) || ![...rows.values()].some(isInUse)) return;
+  const url = new URL(location.href);
+  url.searchParams.set("missing", missing.join());
+  fresh.body.dataset.elsewhere = one("#list", await page(url, "#list", signal)).dataset.listed ?? "";
+}
+
 // Fetches this page, with the alerts of the expanded rows.
 async function load(signal) {
   const fresh = await page(location.href, "#main", signal).catch((error) => {
@@ -86,6 +96,7 @@ async function load(signal) {
     throw error;
   });
   const rows = rowsOf(document);
+  await findMissing(rows, fresh, signal);
   for (const [key, row] of rowsOf(fresh)) {
     const whole = rows.has(key) && isExpanded(rows.get(key)) && lacksAlerts(row) && (await loadRow(row, signal));
     if (!whole) continue;
@@ -134,9 +145,12 @@ function holdRows(rows, next, held) {
   if (![...rows.values()].some(isInUse)) return "";
   const nextRows = rowsOf(next);
   const counts = { new: [...nextRows.keys()].filter((key) => !rows.has(key)).length, changed: 0, removed: 0 };
+  const elsewhere = next.ownerDocument.body.dataset.elsewhere?.split(",") ?? [];
+  let moved = 0;
   for (const [key, row] of rows) {
     const other = nextRows.get(key);
-    if (!other) {
+    if (!other && elsewhere.includes(key)) moved += 1;
+    else if (!other) {
       counts.removed += 1;
       row.classList.add("over");
     } else if (isInUse(row) && versionOf(row) !== versionOf(other)) {
@@ -153,8 +167,10 @@ function holdRows(rows, next, held) {
   }
   const noun = one("li.sil") ? "silence" : "problem";
   const parts = Object.entries(counts).filter(([, count]) => count);
-  const text = parts.map(([kind, count]) => `${count} ${kind} ${noun}${count === 1 ? "" : "s"}`).join(", ");
-  return text || (hasMoved ? "Show the new order" : "");
+  const nouns = (count) => `${noun}${count === 1 ? "" : "s"}`;
+  const texts = parts.map(([kind, count]) => `${count} ${kind} ${nouns(count)}`);
+  if (moved) texts.push(`${moved} ${nouns(moved)} on another page`);
+  return texts.join(", ") || (hasMoved ? "Show the new order" : "");
 }
 
 const FORMS_TO_FILL_IN = "form[id][method=post]:has([type=hidden]):has(.in)";
