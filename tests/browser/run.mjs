@@ -23,6 +23,7 @@ import { schedules } from "./schedules.mjs";
 import { bulk, seed } from "./seed.mjs";
 import { silencing } from "./silencing.mjs";
 import { scriptedStorms, seedStorm, storms } from "./storms.mjs";
+import { scriptedTruth, truth } from "./truth.mjs";
 
 const scripted = {
   ...flows,
@@ -42,6 +43,8 @@ const scripted = {
   ...scriptedStorms,
   ...handPages,
   ...scriptedHandPages,
+  ...truth,
+  ...scriptedTruth,
 };
 const unscripted = {
   ...noscript,
@@ -52,6 +55,7 @@ const unscripted = {
   ...forms,
   ...storms,
   ...handPages,
+  ...truth,
 };
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;

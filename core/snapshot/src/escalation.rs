@@ -31,50 +31,6 @@ impl View {
         entry.watch != Watch::Lingering && !self.records.is_answered_page(entry.nflog_hash, now)
     }
 
-    /// Returns the earliest step of some alerts that is not due yet. The count of a new alert is
-    /// taken to start at the next flush of its group.
-    pub fn next_step(&self, alerts: &[AlertId], now: Timestamp) -> Option<DueStep> {
-        let schedule = self.schedule(now);
-        if self.config.extensions().escalations.is_empty() {
-            return None;
-        }
-        let source = |route| &self.config.tree.route(route).receiver;
-        let (mut next, mut uncounted) = (None::<DueStep>, Vec::new());
-        let mut offer = |id, entry, step: DueStep| {
-            let is_earlier = next.as_ref().is_none_or(|it| step.due_at < it.due_at);
-            if step.due_at > now && is_earlier && !self.is_escalation_muted(id, entry, now) {
-                next = Some(step);
-            }
-        };
-        let firing = |id: AlertId| self.alerts.get(id.0).filter(|it| !it.alert.is_resolved(now));
-        for (id, entry) in alerts.iter().filter_map(|id| Some((*id, firing(*id)?))) {
-            let steps = self.escalation_steps(id, entry, now);
-            let escalates =
-                |route| schedule.configured(source(route), &entry.alert).next().is_some();
-            if steps.is_empty()
-                && self.may_page_again(entry, now)
-                && self.routes(id, entry).iter().copied().any(escalates)
-                && !self.is_escalation_muted(id, entry, now)
-            {
-                uncounted.push(id);
-            }
-            steps.into_iter().for_each(|step| offer(id, entry, step));
-        }
-        uncounted.sort_unstable();
-        for (_, group) in self.groups.iter().take_while(|_| !uncounted.is_empty()) {
-            let members = group.members.iter().filter(|id| uncounted.binary_search(id).is_ok());
-            for (id, entry) in members.filter_map(|id| Some((*id, firing(*id)?))) {
-                let flush = self.wall_at(group.next_flush).max(now);
-                let since =
-                    self.acknowledgement(entry, now).map_or(flush, |it| it.ends_at.max(flush));
-                for step in schedule.configured(source(group.route), &entry.alert) {
-                    offer(id, entry, DueStep::new(&step.receiver, since, step.after));
-                }
-            }
-        }
-        next
-    }
-
     /// Returns the receivers that a manual escalation of a firing alert would notify, given its
     /// `author` if that is known.
     pub fn next_by_hand(

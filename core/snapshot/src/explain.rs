@@ -141,8 +141,11 @@ fn on_call(json: &mut Json, view: &View, now: Timestamp, why: &Explanation<'_>, 
         });
     }
     let Some((id, entry)) = view.alert_by_print(fingerprint) else { return };
-    let steps = view.escalation_steps(id, entry, now);
-    if steps.is_empty() || view.is_escalation_muted(id, entry, now) {
+    let mut steps = view.escalation_steps(id, entry, now);
+    let is_muted = view.is_escalation_muted(id, entry, now);
+    steps.retain(|step| step.due_at <= now && !is_muted);
+    steps.extend(view.prediction(now).steps(id).into_iter().filter(|step| !step.is_first()));
+    if steps.is_empty() {
         return;
     }
     json.key("escalation");

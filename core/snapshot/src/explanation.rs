@@ -7,7 +7,6 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::time::Duration;
 
 use campana_base::{id::RouteId, time::Timestamp};
 use campana_model::{
@@ -19,7 +18,7 @@ use campana_model::{
     silence::Silence,
 };
 
-use crate::{Muting, Scratch, View, forecast::Forecast};
+use crate::{Muting, Scratch, View, forecast::Forecast, prediction::first_tick};
 
 /// Maximum decisions shown for one alert.
 pub const EXPLAINED_RECORDS_MAX: usize = 200;
@@ -192,14 +191,7 @@ impl View {
         let Some(first) = times.map(|entry| entry.timestamp).min() else {
             return (group.flushes == 0).then_some(next);
         };
-        let due = first + route.repeat_interval;
-        if due <= next {
-            return Some(next);
-        }
-        let interval = route.group_interval.as_nanos().max(1);
-        let ticks = due.since(next).as_nanos().div_ceil(interval);
-        let wait = interval.checked_mul(ticks).and_then(|wait| u64::try_from(wait).ok())?;
-        Some(next + Duration::from_nanos(wait))
+        Some(first_tick(next, route.group_interval, first + route.repeat_interval))
     }
 }
 

@@ -23,6 +23,7 @@ mod on_call;
 pub mod paged;
 mod past_rosters;
 mod past_shifts;
+pub mod prediction;
 pub mod request;
 mod route_labels;
 mod summaries;

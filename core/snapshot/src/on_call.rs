@@ -88,30 +88,43 @@ impl View {
         now: Timestamp,
     ) -> Vec<DueStep> {
         let mut steps = self.all_steps(id, entry, now);
-        steps.retain(|step| {
-            *step.receiver == *receiver && !step.is_first()
-                || self
-                    .roster()
-                    .selected(&step.receiver, step.due_at.max(now))
-                    .any(|it| **it == *receiver)
-        });
+        steps.retain(|step| self.is_step_to(step, receiver, now));
         steps
+    }
+
+    /// Returns whether a step reaches a receiver, by name or through a schedule.
+    pub fn is_step_to(&self, step: &DueStep, receiver: &str, now: Timestamp) -> bool {
+        *step.receiver == *receiver && !step.is_first()
+            || self
+                .roster()
+                .selected(&step.receiver, step.due_at.max(now))
+                .any(|it| **it == *receiver)
     }
 
     /// As [`escalation_steps`](Self::escalation_steps), with the first notifications of people.
     pub fn all_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
-        let schedule = self.schedule(now);
-        if !schedule.has_steps() || entry.alert.is_resolved(now) {
+        if !self.schedule(now).has_steps() || entry.alert.is_resolved(now) {
             return Vec::new();
         }
         let mut steps = Vec::new();
         for route in self.routes(id, entry).iter().map(|it| self.config.tree.route(*it)) {
-            steps.extend(schedule.steps(&route.receiver, entry.nflog_hash, &entry.alert));
+            steps.extend(self.steps_of(&route.receiver, entry, now));
         }
-        // A single post has no further round after its last step.
-        steps.retain(|step| entry.watch != Watch::Lingering || step.due_at <= now);
         steps.sort_by(|a, b| (a.due_at, &a.receiver).cmp(&(b.due_at, &b.receiver)));
         steps.dedup_by(|a, b| (a.due_at, &a.receiver) == (b.due_at, &b.receiver));
+        steps
+    }
+
+    /// Returns the steps of an alert under the receiver of one of its routes, in no order.
+    pub(crate) fn steps_of(
+        &self,
+        source: &Arc<str>,
+        entry: &Entry,
+        now: Timestamp,
+    ) -> Vec<DueStep> {
+        let mut steps = self.schedule(now).steps(source, entry.nflog_hash, &entry.alert);
+        // A single post has no further round after its last step.
+        steps.retain(|step| entry.watch != Watch::Lingering || step.due_at <= now);
         steps
     }
 }

@@ -283,6 +283,7 @@ impl Page {
             offset: zone.offset_at(now),
             zone: &zone,
             has_history: remembers,
+            prediction: &view.prediction(now),
             forecast: foresee,
             actor,
             refused_post,

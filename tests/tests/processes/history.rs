@@ -1,15 +1,19 @@
 //! History on both servers: recording, queries, what-if, replay and generated tests; and forecasts.
 
 mod explanations;
+mod fidelity;
 mod memory;
 mod mutations;
 mod pages;
 mod periods;
+mod predictions;
 mod recording;
 mod report;
 mod settings;
 mod sharing;
 mod shifts;
+mod silences;
+mod states;
 mod timeline;
 mod what_if;
 
@@ -30,6 +34,7 @@ use campana_core::{
     id::CallId,
     label::Labels,
     simulation::{
+        RecordingReceivers,
         compare::REPLAY_TOLERANCE,
         run::{Run, World, successful_result},
         with_logging_integrations,
@@ -233,9 +238,12 @@ fn a_real_recording_is_replayed_compared_and_tested() {
     }
 }
 
-/// Collects the history files of a node in memory.
+/// Collects the history files of a node in memory, and what its logging receivers get.
 #[derive(Default)]
-struct Files(BTreeMap<String, Vec<u8>>);
+struct Files {
+    by_name: BTreeMap<String, Vec<u8>>,
+    receivers: RecordingReceivers,
+}
 
 /// The URL of a receiver that fails in a recording.
 const DOWN: &str = "http://down.invalid/";
@@ -250,7 +258,7 @@ impl World for Files {
             engine::Output::Record(id, path, bytes) => {
                 let name = path.expect("history has files");
                 let name = name.rsplit('/').next().expect("there is a last part").to_owned();
-                self.0.entry(name).or_default().extend_from_slice(&bytes);
+                self.by_name.entry(name).or_default().extend_from_slice(&bytes);
                 Some(Input::Recorded(id, Ok(())))
             }
             engine::Output::Send(id, request, _)
@@ -259,6 +267,10 @@ impl World for Files {
                         && Duration::from_nanos(now.instant.as_nanos()) < OUTAGE =>
             {
                 Some(Input::Sent(id, Ok(HttpResponse { status: 500, ..HttpResponse::default() })))
+            }
+            engine::Output::Log(event) => {
+                self.receivers.on_event(now, event);
+                None
             }
             output => successful_result(output),
         }
@@ -323,7 +335,7 @@ fn measurement_of_a_week_of_history() {
     fs::create_dir_all(&directory).expect("the directory is writable");
     fs::write(directory.with_extension("yml"), at_ease("changed.yml"))
         .expect("the directory is writable");
-    let files = &run.world.0;
+    let files = &run.world.by_name;
     let bytes: usize = files.values().map(Vec::len).sum();
     println!("{DAYS} days: {bytes} bytes in {} files in {}", files.len(), directory.display());
     for (name, bytes) in files {

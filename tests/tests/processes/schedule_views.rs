@@ -100,6 +100,23 @@ Mon 2027-04-19 09:00 +02:00  Mon 2027-05-03 09:00 +02:00  ann
     assert_eq!(shown.success(), expected);
 }
 
+#[test]
+fn an_absence_is_shown_even_if_it_moves_no_shift() {
+    let directory = campana_tests::tempdir();
+    write_extensions(&directory, "UTC", "{from: 2027-03-22T09:00, every: 4w, people: [ann, bob]}");
+    let file = directory.path().join("extensions.yml");
+    let away = "{name: bob, away: [{from: 2027-03-24, until: 2027-03-26}],";
+    let text = fs::read_to_string(&file).expect("it exists").replace("{name: bob,", away);
+    fs::write(&file, text).expect("it is writable");
+    let files = ["--config.file=main.yml", "--config.extensions-file=extensions.yml"];
+    let shown = ctl(&directory, &["schedule", "show", "--at=2027-03-22 09:00", files[0], files[1]]);
+    let expected = "
+Away From                    Until                        Person
+Wed 2027-03-24 00:00 +00:00  Fri 2027-03-26 00:00 +00:00  bob
+";
+    assert!(shown.out.ends_with(expected), "{}", shown.out);
+}
+
 fn an_override_survives_a_kill_and_can_be_ended(executable: &Path) {
     let mut team = Team::start(executable);
     let id = team.ctl("schedule override db bob --duration=1h --author=cem").success();

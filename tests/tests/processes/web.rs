@@ -13,6 +13,7 @@ mod long;
 mod origins;
 mod own_receivers;
 mod peers;
+mod silence_changes;
 mod targets;
 mod users;
 
@@ -48,6 +49,7 @@ macro_rules! on_both {
 
 on_both! {
     access::every_route_needs_its_permission,
+    silence_changes::a_timeline_names_who_expired_a_silence_only_to_admins,
     own_receivers::a_person_tests_only_their_own_receivers,
     access::overrides_are_audited_under_the_name_of_the_user,
     access::only_the_proxy_names_users,

@@ -45,7 +45,13 @@ pub(super) fn read(pairs: &Fields) -> Result<Request, String> {
     let acknowledgements = last("acknowledgements").split(' ').map(Into::into).collect();
     draft.submission = record_id(pairs).map(|id| AlertsSubmission { id, acknowledgements });
     if !last("escalate").is_empty() {
-        let receiver = all("receiver").next_back().map(Into::into);
+        let receiver = all("receiver").next_back();
+        if all("to").next_back().is_some_and(|choice| choice != receiver.unwrap_or_default()) {
+            return Err(unchanged(
+                "the button did not have your choice yet; check it, and try again",
+            ));
+        }
+        let receiver = receiver.map(Into::into);
         return Ok(Request::Escalate(Box::new(EscalationDraft { selection: draft, receiver })));
     }
     Ok(Request::Acknowledge(Box::new(draft)))

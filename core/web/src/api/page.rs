@@ -60,7 +60,8 @@ pub(super) fn render(
         refused_form: query.refused_form.as_deref(),
     };
     let rendered = page.render_for(http, about, view, now, inputs, &stored);
-    let status = if query.refused_form.is_some() { 400 } else { rendered.status };
+    let is_refused = query.refused_form.as_ref().is_some_and(|form| form.is_error());
+    let status = if is_refused { 400 } else { rendered.status };
     let response = Response::empty(status)
         .header("Content-Type", rendered.content_type)
         .header("Content-Security-Policy", CONTENT_POLICY)

@@ -1,6 +1,7 @@
 //! The page that acknowledges or escalates alerts. Links in notifications lead to it, so opening it
 //! changes nothing: it shows the alerts and a plain form for one of the two actions.
 
+pub(super) mod escalate;
 mod form;
 mod outcome;
 pub(super) mod receiver;
@@ -23,8 +24,8 @@ use campana_base::id::AlertId;
 use campana_config::{access::Permission, recipients::When};
 use campana_labels::{Matcher, Matchers, Mode, parse};
 use campana_model::{
-    alert::Entry,
-    on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
+    alert::{Entry, firing},
+    on_call::{Acknowledgement, acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
     page_label::{is_page, names_page},
 };
 use campana_template::{LinkStamp, ShortLink};
@@ -259,7 +260,9 @@ fn page(
     allowed.retain(|it| cx.is_open_to_user(Permission::Acknowledge, it));
     let outside = firing.len() - allowed.len();
     let chosen = receiver::chosen(query);
+    let already_paged = chosen.filter(|receiver| receiver::is_paged(cx, receiver, &allowed));
     let button = match chosen {
+        _ if already_paged.is_some() => None,
         Some(receiver) if cx.may(Permission::Acknowledge) => {
             receiver::button(cx, receiver, &allowed)
         }
@@ -281,10 +284,16 @@ fn page(
         }
         // The form comes first, so that its button is on a phone's first screen.
         div.split data-acknowledgements=(on_call::acknowledgement_ids(cx, &firing))
+            data-pages=[on_call::paged_on_release(cx, &released_by_all(cx, &firing))]
             data-still-open=[hand_pages::still_open(cx, &open_pages)] {
             div {
                 @if let Some(button) = &button {
                     (form::form(cx, (purpose, button), filter, &allowed, &action, chosen))
+                } @else if let Some(receiver) = already_paged {
+                    p { span {
+                        bdi { (short(receiver, 60)) }
+                        " already has an unanswered page for these alerts."
+                    } }
                 } @else if purpose == Purpose::Escalate && !allowed.is_empty() {
                     p { "These alerts have no next step that you can escalate to." }
                 }
@@ -294,11 +303,11 @@ fn page(
                 (acknowledgements(cx, &firing, query))
                 @if purpose == Purpose::Acknowledge {
                     p.line {
-                        (on_call::escalate_link(cx, ids, &action))
+                        (escalate::link(cx, ids, &action))
                         @if let [page] = *own_pages { (hand_pages::resolve_link(cx, page)) }
                     }
                 } @else if cx.may_act_on(Permission::Acknowledge, &allowed) {
-                    (receiver::choice(cx, query))
+                    (receiver::choice(cx, query, button.is_some()))
                 }
             }
             div { (list(cx, &firing, ids)) }
@@ -344,6 +353,7 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], query: &Query) -> Markup
                     p.text { bdi { (linked(&excerpt(&it.comment, ANNOTATION_TEXT_MAX))) } }
                 }
                 @let parts = on_call::parts_to_end(cx, it, firing);
+                @let released = released(cx, &[it], parts.as_ref());
                 @for part in parts.iter().flatten() {
                     input type="hidden" name="part" value=(part.unwrap_or_default());
                 }
@@ -361,15 +371,53 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], query: &Query) -> Markup
                     @if others > 0 {
                         p { "Unacknowledge also ends it for " (plural(others, "other alert")) "." }
                     }
-                    p { button type="submit" name="expire" value=(it.id) { "Unacknowledge" } }
+                    (release_button(cx, &it.id, &released))
                 } @else if firing.iter().any(|alert| cx.may_unacknowledge(it, alert)) {
                     p { "Unacknowledge ends it for the alerts within your scope." }
-                    p { button type="submit" name="expire" value=(it.id) { "Unacknowledge" } }
+                    (release_button(cx, &it.id, &released))
                 }
             }
         }
         (layout::and_more(all.len().saturating_sub(PREVIEW_ALERTS_MAX), "acknowledgement"))
     }
+}
+
+fn release_button(cx: Context<'_>, id: &str, released: &[AlertId]) -> Markup {
+    html! { p { button type="submit" name="expire" value=(id) {
+        (on_call::release_label(cx, released))
+    } } }
+}
+
+/// Returns the alerts that are released if the user ends some acknowledgements, or their `parts`.
+fn released(
+    cx: Context<'_>,
+    ended: &[&Arc<Acknowledgement>],
+    parts: Option<&BTreeSet<Option<&str>>>,
+) -> Vec<AlertId> {
+    if ended.is_empty() || cx.view.config.extensions().schedules.is_empty() {
+        return Vec::new();
+    }
+    let is_released = |entry: &Entry| {
+        let mut active = cx.view.acknowledgements().all_active(entry.nflog_hash, cx.now).peekable();
+        active.peek().is_some()
+            && active.all(|own| ended.iter().any(|other| other.id == own.id))
+            && parts.is_none_or(|parts| parts.contains(&on_call::part_of(cx, entry.nflog_hash)))
+            && cx.is_open_to_user(Permission::Acknowledge, entry)
+    };
+    cx.view
+        .alerts
+        .iter()
+        .filter(|(_, entry)| is_released(entry))
+        .map(|(id, _)| AlertId(id))
+        .collect()
+}
+
+/// As [`released`], for all acknowledgements of some alerts, which the script ends together.
+fn released_by_all(cx: Context<'_>, alerts: &[&Entry]) -> Vec<AlertId> {
+    let known = cx.view.acknowledgements();
+    let active = alerts.iter().flat_map(|entry| known.all_active(entry.nflog_hash, cx.now));
+    let distinct = BTreeMap::from_iter(active.map(|own| (&own.id, own)));
+    released(cx, &Vec::from_iter(distinct.into_values()), None)
 }
 
 /// Returns the link to the past firings that the page's query is about.
@@ -389,9 +437,7 @@ fn history_link(cx: Context<'_>, query: &Query, resolved: &[&Entry]) -> String {
 fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Markup {
     let mut all = BTreeMap::<_, (_, usize)>::new();
     for entry in firing {
-        for it in
-            cx.view.manual_escalations(entry, campana_model::alert::firing::start(&entry.alert))
-        {
+        for it in cx.view.manual_escalations(entry, firing::start(&entry.alert)) {
             all.entry((it.at, &it.id)).or_insert((it, 0)).1 += 1;
         }
     }
@@ -426,9 +472,7 @@ fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
             h2 #covered { (plural(firing.len(), "firing alert")) }
             (subjects::list(cx, firing, more))
             @if let Some(holder) = holder { p.holder { (holder) } }
-            @if let Some(step) = on_call::next_page(cx, &ids) {
-                p { "Next: " (on_call::step(cx, &step)) "." }
-            }
+            @if let Some(next) = on_call::next_page(cx, &ids) { p { "Next: " (next) "." } }
         }
     }
 }

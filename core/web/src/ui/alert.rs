@@ -221,9 +221,7 @@ fn status_line(
                 }
             },
         }
-        @if let Some(step) = on_call::next_page(cx, &[id]) {
-            " Next: " (on_call::step(cx, &step)) "."
-        }
+        @if let Some(next) = on_call::next_page(cx, &[id]) { " Next: " (next) "." }
     }
 }
 
@@ -246,7 +244,7 @@ fn actions(
             @if !is_over {
                 @let link = cx.link(acknowledge::PATH, &[("alert", fingerprint)]);
                 (ack.buttons(cx, &[entry], &link, runbook.is_none()))
-                (on_call::escalate_link(cx, &[id], &link))
+                (acknowledge::escalate::link(cx, &[id], &link))
                 @if let Some(page) = hand_pages::of_alert(cx, entry) {
                     (hand_pages::resolve_link(cx, page))
                 }
@@ -282,14 +280,13 @@ fn receivers<'a>(
 
 /// Says when an alert escalates to a receiver, if it will.
 fn coming_step(cx: Context<'_>, (id, entry): (AlertId, &Entry), receiver: &str) -> Option<Markup> {
-    let mut steps = cx.view.steps_to(receiver, (id, entry), cx.now).into_iter();
-    let step = steps.find(|it| it.due_at > cx.now)?;
+    let mut steps = cx.prediction.steps(id).into_iter();
+    let step = steps.find(|step| cx.view.is_step_to(step, receiver, cx.now))?;
     let condition = match cx.view.acknowledgement(entry, cx.now) {
         Some(_) => " if the alert outlasts the acknowledgement",
         None => " unless somebody acknowledges",
     };
-    let text = html! { "will be notified at " (cx.time(step.due_at)) (condition) };
-    (!cx.view.is_escalation_muted(id, entry, cx.now)).then_some(text)
+    Some(html! { "will be notified at " (cx.time(step.due_at)) (condition) })
 }
 
 fn receiver_list(

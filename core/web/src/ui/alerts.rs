@@ -30,7 +30,7 @@ use super::{
     layout::{self, Head, Tab, errors, icon, keep, labelled_icon, severity_icon},
     maintenance,
     notified::{self, ReceiverStatus},
-    on_call::{Acknowledged, escalate_link, next_page},
+    on_call::{Acknowledged, next_page},
     overview,
     paging::{PAGE_ALERTS_MAX, Part, still_listed},
     people,
@@ -297,6 +297,7 @@ pub(super) fn acknowledge_page(
     list: &Choice,
     query: &[(String, String)],
 ) -> Markup {
+    let query = &acknowledge::receiver::with_choice(cx, query);
     if list.open.is_empty() {
         return acknowledge::of_link(cx, query);
     }
@@ -723,7 +724,7 @@ fn controls(
     let buttons = html! {
         @if let Some(runbook) = runbook { (external_link(runbook, &html! { "Runbook" }, "btn")) }
         (Acknowledged::of(cx, &problem.alerts).buttons(cx, &alerts, &acknowledge, false))
-        (escalate_link(cx, &problem.alerts, &acknowledge))
+        (acknowledge::escalate::link(cx, &problem.alerts, &acknowledge))
         @if let Some(page) = worst.and_then(|entry| hand_pages::of_alert(cx, entry)) {
             (hand_pages::resolve_link(cx, page))
         }
@@ -795,7 +796,7 @@ fn summary(
                     }
                 }
                 (hand_pages::row_line(cx, cx.view.alerts.get(problem.lead.0), &open_pages))
-                (Acknowledged::of(cx, &problem.alerts).line(cx, holder, next.as_ref()))
+                (Acknowledged::of(cx, &problem.alerts).line(cx, holder, next))
             }
             span.tos {
                 @if problem.suppressed != (0, 0) { (suppression(cx, problem)) }

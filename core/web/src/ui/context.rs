@@ -13,7 +13,7 @@ use campana_base::{
 use campana_config::{access::Actor, build::Build};
 use campana_labels::Mode;
 use campana_model::alert::Entry;
-use campana_snapshot::{View, forecast::Forecast, noise::Clock};
+use campana_snapshot::{View, forecast::Forecast, noise::Clock, prediction::Prediction};
 
 use super::filter::Filters;
 
@@ -38,6 +38,8 @@ pub(super) struct Context<'a> {
     pub(super) offset: i16,
     pub(super) zone: &'a Clock,
     pub(super) has_history: bool,
+    /// Says whom alerts will page.
+    pub(super) prediction: &'a Prediction<'a>,
     pub(super) forecast: Option<&'a dyn Fn(AlertId) -> Forecast>,
     /// The user, if there are access rules.
     pub(super) actor: Option<&'a Actor>,

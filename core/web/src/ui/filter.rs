@@ -29,6 +29,7 @@ use campana_labels::{
     parse::{self, ParseError},
     quote::quote,
 };
+use campana_model::alert::firing;
 use campana_snapshot::{AlertSummary, FILTERS_MAX, View};
 use campana_storage::history::{NotificationRecord, RecordedHistory};
 
@@ -301,7 +302,7 @@ impl Filters {
         is_found
             && self.at_filters.iter().all(|(_, at_filter)| match at_filter {
                 AtFilter::Age { older, than } => {
-                    let age = now.since(campana_model::alert::firing::start(&entry.alert));
+                    let age = now.since(firing::start(alert));
                     if *older { age > *than } else { age < *than }
                 }
                 AtFilter::State { is, state } => {

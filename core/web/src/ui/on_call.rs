@@ -8,15 +8,13 @@ use campana_config::access::Permission;
 use campana_labels::Labels;
 use campana_model::{
     alert::Entry,
-    on_call::{Acknowledgement, DueStep, EscalationStep},
+    on_call::{Acknowledgement, EscalationStep},
 };
 use maud::{Markup, html};
 
 use super::{
-    acknowledge::Purpose,
     context::Context,
     formatting::{grouped, plural, short},
-    paging::PAGE_ALERTS_MAX,
     people, seen,
 };
 
@@ -27,21 +25,22 @@ pub(super) struct Acknowledged<'a> {
     ids: BTreeSet<&'a str>,
     /// The authors of the acknowledgements that end last for an alert.
     authors: BTreeSet<&'a str>,
-    covered: usize,
+    covered: Vec<AlertId>,
     total: usize,
 }
 
 impl<'a> Acknowledged<'a> {
     pub(super) fn of(cx: Context<'a>, alerts: &[AlertId]) -> Self {
         let (ids, authors) = Default::default();
-        let mut found = Self { first: None, ids, authors, covered: 0, total: alerts.len() };
+        let mut found =
+            Self { first: None, ids, authors, covered: Vec::new(), total: alerts.len() };
         let all = cx.view.acknowledgements();
         if all.is_empty() {
             return found;
         }
-        for entry in alerts.iter().filter_map(|id| cx.view.alerts.get(id.0)) {
+        for (id, entry) in alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?))) {
             let Some(own) = cx.view.acknowledgement(entry, cx.now) else { continue };
-            found.covered += 1;
+            found.covered.push(id);
             found.authors.insert(&own.created_by);
             found.first = found.first.filter(|it| it.ends_at <= own.ends_at).or(Some(own));
             found.ids.extend(all.all_active(entry.nflog_hash, cx.now).map(|it| &*it.id));
@@ -54,7 +53,7 @@ impl<'a> Acknowledged<'a> {
         &self,
         cx: Context<'_>,
         holder: Option<Markup>,
-        next: Option<&DueStep>,
+        next: Option<Markup>,
     ) -> Markup {
         html! {
             @if self.first.is_some() || holder.is_some() || next.is_some() {
@@ -62,8 +61,8 @@ impl<'a> Acknowledged<'a> {
                     @if let Some(holder) = holder { span.holder { (holder) } }
                     @if let Some(it) = self.first {
                         span.by title=(short(&it.comment, 200)) {
-                            @if self.covered < self.total {
-                                (grouped(self.covered)) " of " (grouped(self.total)) " "
+                            @if self.covered.len() < self.total {
+                                (grouped(self.covered.len())) " of " (grouped(self.total)) " "
                             }
                             "acknowledged by " bdi { (short(&it.created_by, 40)) }
                             @match self.authors.len() {
@@ -72,7 +71,7 @@ impl<'a> Acknowledged<'a> {
                             }
                         }
                     }
-                    @if let Some(next) = next { span { "next: " (step(cx, next)) } }
+                    @if let Some(next) = next { span { "next: " (next) } }
                 }
             }
         }
@@ -94,7 +93,7 @@ impl<'a> Acknowledged<'a> {
         let mut active = self.ids.iter().filter_map(|id| cx.view.acknowledgements().get(id));
         let needs_form = active.any(|one| parts_to_end(cx, one, alerts).is_some());
         html! {
-            @if self.covered < self.total {
+            @if self.covered.len() < self.total {
                 button.only-script.main[is_main] type="button" data-take { "Acknowledge" }
                 a.btn.no-script.main[is_main] data-acknowledge=(seen::token(alerts))
                     data-at=(seen::time(alerts, cx.now)) href=(link) { "Acknowledge…" }
@@ -106,7 +105,9 @@ impl<'a> Acknowledged<'a> {
             } @else if !self.ids.is_empty() {
                 button.only-script type="button" data-leave=(acknowledgement_ids(cx, alerts))
                     data-link=(link)
-                    data-others[self.covers_others(cx, alerts)] { "Unacknowledge" }
+                    data-others[self.covers_others(cx, alerts)] {
+                    (release_label(cx, &self.covered))
+                }
             }
         }
     }
@@ -162,45 +163,25 @@ pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Markup {
     }
 }
 
-/// Returns the next page for some alerts: a step or, at the end of an acknowledgement, the page of
-/// the person on call.
-pub(super) fn next_page(cx: Context<'_>, alerts: &[AlertId]) -> Option<DueStep> {
-    let (view, now) = (cx.view, cx.now);
-    let after_acknowledgement = |id: &AlertId| {
-        let entry = view.alerts.get(id.0).filter(|it| view.acknowledgement(it, now).is_some())?;
-        let step = view.all_steps(*id, entry, now).into_iter().find(|it| it.due_at > now);
-        step.filter(|_| !view.is_escalation_muted(*id, entry, now))
-    };
-    let pages = alerts.iter().filter_map(after_acknowledgement);
-    pages.chain(view.next_step(alerts, now)).min_by_key(|it| it.due_at)
+/// Names whom some alerts page next, and when.
+pub(super) fn next_page(cx: Context<'_>, alerts: &[AlertId]) -> Option<Markup> {
+    let steps = cx.prediction.next_steps(alerts);
+    let at = steps.first()?.due_at;
+    let who = people::everybody(cx, steps.iter().map(|step| &step.receiver), at);
+    Some(html! { bdi { (who) } " at " (cx.time(at)) })
 }
 
-/// Names whom a step pages, and when.
-pub(super) fn step(cx: Context<'_>, step: &DueStep) -> Markup {
-    let who = people::paged_by(cx, &step.receiver, step.due_at);
-    html! { bdi { (who) } " at " (cx.time(step.due_at)) }
+/// Names whom some alerts page at once if they lose their acknowledgements.
+pub(super) fn paged_on_release(cx: Context<'_>, alerts: &[AlertId]) -> Option<String> {
+    let receivers = cx.prediction.paged_on_release(alerts);
+    (!receivers.is_empty()).then(|| people::everybody(cx, receivers, cx.now))
 }
 
-/// Renders a link to the form that escalates some alerts, if they have a next step or somebody on
-/// call could be paged. For one alert, it names whom the next step would page.
-pub(super) fn escalate_link(cx: Context<'_>, alerts: &[AlertId], link: &str) -> Markup {
-    let entries = alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
-    let entries = entries.filter(|it| cx.may_act_on(Permission::Acknowledge, &[it.1]));
-    let has_choice = !cx.view.config.extensions().schedules.targets.is_empty()
-        && entries.clone().take(PAGE_ALERTS_MAX).any(|(id, entry)| {
-            !entry.alert.is_resolved(cx.now) && !cx.view.is_escalation_muted(id, entry, cx.now)
-        });
-    let mut next = entries
-        .take(PAGE_ALERTS_MAX)
-        .map(|(id, it)| cx.view.next_by_hand(id, it, cx.user(), cx.now));
-    let next = next.find(|it| !it.is_empty()).or_else(|| has_choice.then(Vec::new));
-    html! { @if let Some(next) = next {
-        a.btn.escalate href=(Purpose::Escalate.link(link)) {
-            @match (alerts, &*next) {
-                ([_], [one]) => span { "Escalate to " bdi { (people::paged_by(cx, one, cx.now)) } "…" },
-                _ => "Escalate…",
-            }
-        }
+/// Renders the label of a button that ends the acknowledgements of some alerts.
+pub(super) fn release_label(cx: Context<'_>, alerts: &[AlertId]) -> Markup {
+    html! { span {
+        "Unacknowledge"
+        @if let Some(who) = paged_on_release(cx, alerts) { " and page " bdi { (who) } }
     } }
 }
 

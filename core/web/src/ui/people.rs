@@ -16,7 +16,7 @@ use maud::{Markup, html};
 
 use super::{
     context::Context,
-    formatting::{brief, of_total, short},
+    formatting::{and, brief, of_total, short},
     notified::{DeliveryStatus, ReceiverStatus, receiver_statuses},
 };
 
@@ -37,6 +37,29 @@ pub(super) fn paged_by(cx: Context<'_>, receiver: &Arc<str>, at: Timestamp) -> S
     let roster = cx.view.roster();
     let channel = roster.selected(receiver, at).last().unwrap_or(receiver);
     name(channel, Some(&roster.paged_by(receiver, at)))
+}
+
+/// Names everybody whom some receivers page at a time: their people, and the chat of a team whose
+/// receiver has integrations beside its `on_call` key.
+pub(super) fn everybody<'a>(
+    cx: Context<'_>,
+    receivers: impl IntoIterator<Item = &'a Arc<str>>,
+    at: Timestamp,
+) -> String {
+    let config = &cx.view.config;
+    let is_team_channel = |name: &&Arc<str>| {
+        config.extensions().schedules.target(name).is_some()
+            && config.receiver(name).is_some_and(|receiver| !receiver.integrations.is_empty())
+    };
+    let mut names = Vec::new();
+    for receiver in receivers {
+        let chain = [receiver].into_iter().chain(cx.view.roster().selected(receiver, at));
+        let teams = chain.filter(is_team_channel).map(|team| name(team, None));
+        for name in teams.chain([paged_by(cx, receiver, at)]) {
+            names.extend((!names.contains(&name)).then_some(name));
+        }
+    }
+    and(&names)
 }
 
 /// Says how a person came to have an alert that fires since a time, unless by a regular shift.

@@ -10,6 +10,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
+use core::cmp::Reverse;
 
 use campana_base::{abbreviate::abbreviate, id::RouteId, time::Timestamp};
 use campana_gossip::MissingPeer;
@@ -250,17 +251,20 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     let source =
         cx.view.inhibiting(labels, cx.now, &mut scratch).and_then(|id| cx.view.alerts.get(id.0));
     let mut muted: BTreeMap<&Arc<str>, Vec<String>> = BTreeMap::new();
-    let mut names: Vec<String> = Vec::new();
+    let (mut names, mut notified) = (Vec::<String>::new(), BTreeSet::new());
     for id in routes {
         let receiver = &cx.view.config.tree.route(*id).receiver;
         let by = cx.view.intervals_muting(*id, cx.now);
-        if !by.is_empty() {
-            muted.insert(receiver, by);
+        // One route that is not muted is enough.
+        if by.is_empty() {
+            notified.insert(receiver);
         }
+        muted.entry(receiver).or_default().extend(by);
         if !names.contains(&receiver.to_string()) {
             names.push(receiver.to_string());
         }
     }
+    muted.retain(|receiver, _| !notified.contains(receiver));
     let window = cx.view.config.muting_windows(labels, cx.now).next();
     let is_free = silences.is_empty() && window.is_none() && source.is_none() && muted.is_empty();
     html! {
@@ -295,26 +299,37 @@ fn notifies_nobody(cx: Context<'_>, receiver: &str, at: Timestamp) -> bool {
     senders.all(|sender| sender.integrations.is_empty())
 }
 
-/// Shows whom the receivers of a label set page now, and the steps that follow.
+/// Shows whom the receivers of a label set page first, and the steps that follow before a time
+/// interval mutes them.
 fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
-    let sources =
-        BTreeSet::from_iter(routes.iter().map(|it| &cx.view.config.tree.route(*it).receiver));
+    let routes = routes.iter().map(|id| cx.view.config.tree.route(*id));
+    let periods =
+        routes.filter_map(|route| Some((&route.receiver, cx.prediction.open_period(route)?)));
+    // Of several routes to a receiver, the one that is open first and longest counts.
+    let mut periods = Vec::from_iter(periods);
+    periods.sort_by_key(|(source, open)| (*source, open.start, Reverse(open.end)));
+    periods.dedup_by_key(|(source, _)| *source);
     let named = |receiver: &Arc<str>, at| {
-        let who = people::paged_by(cx, receiver, at);
+        let who = people::everybody(cx, [receiver], at);
         html! {
             b { bdi { (who) } }
             @if who != **receiver { " through " bdi { (short(receiver, 60)) } }
             @if notifies_nobody(cx, receiver, at) { span.crit { ", which notifies nobody" } }
         }
     };
-    html! { @for source in sources {
+    html! { @for (source, open) in periods {
         @let steps = Vec::from_iter(on_call::configured_steps(cx, source, labels));
-        @if !steps.is_empty() || people::paged_by(cx, source, cx.now) != **source {
+        @let count = steps.partition_point(|step| open.start + step.after < open.end);
+        @if !steps.is_empty() || people::paged_by(cx, source, open.start) != **source {
             dl.facts.pages-of {
-                dt { "At once" } dd { (named(source, cx.now)) }
-                @for step in steps {
+                dt { @if open.start > cx.now { "At " (cx.time(open.start)) } @else { "At once" } }
+                dd { (named(source, open.start)) }
+                @for step in &steps[..count] {
                     dt { "After " (brief(step.after)) }
-                    dd { (named(&step.receiver, cx.now + step.after)) }
+                    dd { (named(&step.receiver, open.start + step.after)) }
+                }
+                @if count < steps.len() {
+                    dt { "At " (cx.time(open.end)) } dd { "muted, before its next step" }
                 }
             }
         }

@@ -3,7 +3,10 @@
 use alloc::{format, string::String, vec::Vec};
 
 use campana_labels::Labels;
-use campana_model::{alert::Entry, page_label::PAGE_LABEL};
+use campana_model::{
+    alert::{Entry, firing},
+    page_label::PAGE_LABEL,
+};
 use campana_template::{is_object_label, object_label, subjects_of};
 use maud::{Markup, html};
 
@@ -66,7 +69,7 @@ pub(super) fn list(cx: Context<'_>, alerts: &[&Entry], more: impl Fn(&Entry) -> 
                             b { bdi { (name_of(labels)) } }
                         }
                         " " bdi { (subject) }
-                        small { (cx.age(campana_model::alert::firing::start(&entry.alert))) (more(entry)) }
+                        small { (cx.age(firing::start(&entry.alert))) (more(entry)) }
                     }
                 }
             }

@@ -15,6 +15,11 @@ impl RefusedForm {
     /// The query parameter with the reason. It has no effect in a link.
     pub(crate) const PARAMETER: &str = "refused";
 
+    /// Returns whether it has a reason. Without one, a button has only asked for the form again.
+    pub(crate) const fn is_error(&self) -> bool {
+        !self.reason.is_empty()
+    }
+
     /// Returns the URL to which a refused form is sent again.
     pub(crate) fn link(
         about: About<'_>,
@@ -56,7 +61,7 @@ pub(super) fn author_field(cx: Context<'_>) -> Markup {
 
 /// Says why the form of this page was refused, if it was.
 pub(super) fn refusal(cx: Context<'_>) -> Markup {
-    html! { @if let Some(refused) = cx.refused_form {
+    html! { @if let Some(refused) = cx.refused_form.filter(|form| form.is_error()) {
         p.card.error #refused data-rejected role="alert" { bdi { (refused.reason) } }
     } }
 }

@@ -214,7 +214,7 @@ fn name(changed: &Changed) -> String {
 
 fn difference(cx: Context<'_>, job: &WhatIfJob, changed: &Changed) -> Markup {
     // The fields of a period have whole minutes.
-    let [from, to] = [job.period.start, job.period.end + Duration::from_secs(60)]
+    let [from, until] = [job.period.start, job.period.end + Duration::from_secs(60)]
         .map(|at| datetime_local(cx, at));
     let filter = all_equal(&changed.labels);
     let others =
@@ -234,7 +234,7 @@ fn difference(cx: Context<'_>, job: &WhatIfJob, changed: &Changed) -> Markup {
             (severity_icon(severity_of(&changed.labels)))
             div {
                 @if filter.len() <= CHIP_LINK_MAX {
-                    a href=(cx.link("/history", &[("filter", &filter), ("from", &from), ("to", &to)])) {
+                    a href=(cx.link("/history", &[("filter", &filter), ("from", &from), ("to", &until)])) {
                         b { bdi { (name(changed)) } }
                     }
                 } @else { b { bdi { (name(changed)) } } }

@@ -9,13 +9,13 @@ use std::{
 };
 
 use campana_base::rng::Seed;
-use campana_config::{Config, settings::Settings};
+use campana_config::{Config, join_extensions, settings::Settings};
 use campana_core::{
     engine::{Input, Request, Start, load_config},
     id::CallId,
     label::{Labels, Matchers, Mode, parse},
-    simulation::{run::Run, with_logging_integrations},
-    time::{Instant, Now, Stamp, Timestamp},
+    simulation::{ForecastNotification, run::Run, with_logging_integrations},
+    time::{Instant, Now, Stamp, Timestamp, rfc3339::parse_rfc3339},
 };
 use campana_model::{alert::AlertBatch, silence::Draft};
 use campana_snapshot::View;
@@ -52,6 +52,31 @@ impl Recording {
         let present = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
         let wall = Timestamp::EPOCH + Duration::from_secs(present - age);
         Self { run: start(&config, Now { instant: FIRST, wall }, Files::default()), config }
+    }
+
+    /// Starts a node with both files, on a Monday at 06:00 UTC. Its integrations stay as they are.
+    pub(super) fn on_monday(main: &str, extensions: &str) -> Self {
+        let text = join_extensions(main.as_bytes(), "more.yml", extensions.as_bytes());
+        let config = load_config(&text, &Settings::default());
+        let config =
+            Arc::new(config.unwrap_or_else(|error| panic!("{error}\n{main}\n{extensions}")));
+        let wall = parse_rfc3339("2026-01-05T06:00:00Z").expect("valid").at;
+        Self { run: start(&config, Now { instant: FIRST, wall }, Files::default()), config }
+    }
+
+    /// Returns what the receivers with `log_configs` have got.
+    pub(super) fn received(&self) -> &[ForecastNotification] {
+        &self.run.world.receivers.told
+    }
+
+    /// Returns the path of an alert's page.
+    pub(super) fn page_of(labels: &[(&str, &str)]) -> String {
+        format!("/alerts/{}", Labels::from_pairs(labels.iter().copied()).fingerprint())
+    }
+
+    /// Returns the path of the page of the firing that is in progress.
+    pub(super) fn firing_of(&self, labels: &[(&str, &str)]) -> String {
+        format!("{}/{}", Self::page_of(labels), self.now().as_micros() / 1000)
     }
 
     /// Runs until `seconds` after the first start.
@@ -145,7 +170,7 @@ impl Recording {
 
     /// Changes the last byte of a history file.
     pub(super) fn damage(&mut self, number: u64) {
-        let file = self.run.world.0.get_mut(&file_name(number)).expect("it was recorded");
+        let file = self.run.world.by_name.get_mut(&file_name(number)).expect("it was recorded");
         *file.last_mut().expect("it has a header") ^= 1;
     }
 
@@ -165,14 +190,14 @@ impl Recording {
     /// Stops the node and returns its history.
     pub(super) fn history(mut self) -> RecordedHistory {
         self.run.input(Input::Shutdown);
-        RecordedHistory::read(self.run.world.0.into_iter().collect())
+        RecordedHistory::read(self.run.world.by_name.into_iter().collect())
     }
 
     /// Stops the node and returns a directory with its history.
     pub(super) fn stop(mut self) -> TempDir {
         self.run.input(Input::Shutdown);
         let directory = campana_tests::tempdir();
-        for (name, bytes) in &self.run.world.0 {
+        for (name, bytes) in &self.run.world.by_name {
             fs::write(directory.path().join(name), bytes).expect("a file");
         }
         directory
@@ -180,8 +205,10 @@ impl Recording {
 }
 
 fn start(config: &Arc<Config>, now: Now, files: Files) -> Run<Files> {
-    let found =
-        files.0.iter().filter_map(|(name, bytes)| identify_file(name, bytes.len() as u64, bytes));
+    let found = files
+        .by_name
+        .iter()
+        .filter_map(|(name, bytes)| identify_file(name, bytes.len() as u64, bytes));
     let start = Start::new(Arc::new(Settings::default()), config.clone(), Seed::from_number(1))
         .with_saved(Saved { history: Some(found.collect()), ..Saved::default() });
     Run::begin(now, start, files)

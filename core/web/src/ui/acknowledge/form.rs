@@ -22,14 +22,13 @@ use campana_model::{
 };
 use maud::{Markup, html};
 
-use super::{Query, last};
+use super::{Query, escalate::Label, last};
 use crate::ui::{
     conditions::write_set,
     context::Context,
     cover::cover,
-    formatting::{and, long, part_prefix, plural, short},
+    formatting::{long, plural, short},
     on_call::acknowledgement_ids,
-    people,
     problems::worst,
     seen, subjects,
     submission::{author_field, id_field},
@@ -81,15 +80,21 @@ impl Purpose {
         cx: Context<'_>,
         ids: &[AlertId],
         allowed: &[&Entry],
-    ) -> Option<String> {
+    ) -> Option<Label> {
         match self {
             _ if !cx.may(Permission::Acknowledge) => None,
             Self::Acknowledge => {
                 let is_open =
                     allowed.iter().any(|it| cx.view.acknowledgement(it, cx.now).is_none());
-                is_open.then(|| format!("Acknowledge {}", plural(allowed.len(), "alert")))
+                let text = format!("Acknowledge {}", plural(allowed.len(), "alert"));
+                is_open.then(|| Label::plain(text))
             }
-            Self::Escalate => next_by_hand(cx, ids, allowed),
+            Self::Escalate => {
+                let hashes = BTreeSet::from_iter(allowed.iter().map(|entry| entry.nflog_hash));
+                let entries = ids.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
+                let entries = entries.filter(|(_, entry)| hashes.contains(&entry.nflog_hash));
+                Label::of_form(cx, &Vec::from_iter(entries))
+            }
         }
     }
 }
@@ -98,7 +103,7 @@ impl Purpose {
 /// reads them from `data-covers`.
 pub(super) fn form(
     cx: Context<'_>,
-    (purpose, button): (Purpose, &str),
+    (purpose, button): (Purpose, &Label),
     filter: &[Matcher],
     firing: &[&Entry],
     action: &str,
@@ -131,7 +136,7 @@ pub(super) fn form(
             }
             @if purpose == Purpose::Acknowledge {
                 (duration_field(cx))
-                div.acts { button.main type="submit" { (button) } }
+                div.acts { button.main type="submit" { (button.text) } }
                 p.soft {
                     "Stops repeats and escalation. New alerts and resolutions are still sent."
                     @if firing.iter().any(|entry| is_page(&entry.alert.labels)) {
@@ -140,7 +145,8 @@ pub(super) fn form(
                 }
             } @else {
                 input type="hidden" name="escalate" value="now";
-                div.acts { button.main.escalate type="submit" { bdi { (button) } } }
+                div.acts { button.main.escalate type="submit" { (button.show()) } }
+                (button.exceptions())
                 @if let Some(receiver) = receiver {
                     input type="hidden" name="receiver" value=(receiver);
                     p.soft {
@@ -210,17 +216,4 @@ fn duration_field(cx: Context<'_>) -> Markup {
             }
         }
     }
-}
-
-/// Returns the label of the button that escalates the `allowed` alerts, if any has a next step.
-fn next_by_hand(cx: Context<'_>, ids: &[AlertId], allowed: &[&Entry]) -> Option<String> {
-    let hashes = BTreeSet::from_iter(allowed.iter().map(|it| it.nflog_hash));
-    let entries = ids.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
-    let entries = entries.filter(|it| hashes.contains(&it.1.nflog_hash));
-    let next = entries.map(|(id, it)| cx.view.next_by_hand(id, it, cx.user(), cx.now));
-    let next = Vec::from_iter(next.filter(|it| !it.is_empty()));
-    let receivers = BTreeSet::from_iter(next.iter().flatten());
-    let names = BTreeSet::from_iter(receivers.iter().map(|it| people::paged_by(cx, it, cx.now)));
-    let part = part_prefix(next.len(), allowed.len());
-    (!next.is_empty()).then(|| format!("Escalate {part}now to {}", and(&Vec::from_iter(names))))
 }

@@ -10,7 +10,7 @@ use super::{PATH, Query, last, receiver, without};
 use crate::ui::{
     context::{About, Context, link},
     formatting::{plural, short},
-    hand_pages,
+    hand_pages, people,
 };
 
 /// The query parameter with the outcome.
@@ -63,6 +63,20 @@ pub(super) fn alerts(cx: Context<'_>, query: &Query) -> Vec<AlertId> {
     cx.view.alerts.iter().filter(|it| is_covered(it.1)).map(|it| AlertId(it.0)).collect()
 }
 
+/// Names whom the manual escalation with this ID has paged about its alerts.
+fn escalated_to(cx: Context<'_>, id: &str, alerts: &[AlertId]) -> Option<String> {
+    let (mut receivers, mut time) = (BTreeSet::new(), None);
+    for (alert, entry) in alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?))) {
+        let requests = cx.view.manual_escalations(entry, Timestamp::EPOCH);
+        let at = requests.into_iter().find(|request| *request.id == *id)?.at;
+        // The request has moved the count, so that these fell due at its time.
+        let steps = cx.view.escalation_steps(alert, entry, cx.now).into_iter();
+        receivers.extend(steps.filter(|step| step.due_at == at).map(|step| step.receiver));
+        time = Some(at);
+    }
+    Some(people::everybody(cx, &receivers, time?)).filter(|names| !names.is_empty())
+}
+
 /// Says what the last action did. The rest of the page has the current state, which may differ.
 pub(super) fn show(cx: Context<'_>, query: &Query) -> Markup {
     let failed = |text| html! { p.error #outcome role="alert" { (text) } };
@@ -72,14 +86,20 @@ pub(super) fn show(cx: Context<'_>, query: &Query) -> Markup {
     };
     let text = match last(query, DONE).map(Outcome) {
         Some(Outcome::ESCALATED) if let Some(receiver) = receiver::chosen(query) => html! {
-            "You paged " bdi { (short(receiver, 60)) } ". The page escalates until that team \
-            answers, and the alerts keep their acknowledgement."
+            @let page = last(query, RECORD).and_then(|id| cx.view.hand_pages().get(id));
+            @let who = page.map(|page| people::everybody(cx, [&page.receiver], page.created_at));
+            "You paged " bdi { (who.unwrap_or_else(|| short(receiver, 60))) } ". The page \
+            escalates until that team answers, and the alerts keep their acknowledgement."
         },
         Some(it @ (Outcome::ACKNOWLEDGED | Outcome::ESCALATED)) => html! {
             // Behind a load balancer, this member may not have the record yet.
             @let ids = alerts(cx, query);
             @let count = ids.len();
-            "You " (it.0) " " @if count == 0 { "the alerts" } @else { (plural(count, "alert")) } "."
+            "You " (it.0) " " @if count == 0 { "the alerts" } @else { (plural(count, "alert")) }
+            @if let Some(who) = last(query, RECORD).and_then(|id| escalated_to(cx, id, &ids)) {
+                " to " bdi { (who) }
+            }
+            "."
             @let known = cx.view.acknowledgements();
             @let own = last(query, RECORD).and_then(|id| known.get(id));
             @if own.is_some_and(|own| !known.is_active(own, cx.now)) {

@@ -89,18 +89,21 @@ fn form(cx: Context<'_>, mut receivers: Vec<&Receiver>, chosen: Option<&str>) ->
 
 /// Says whom a page with these labels would wake now, and who is next.
 fn recipients(cx: Context<'_>, receiver: &Receiver, labels: &Labels) -> Markup {
-    let who = people::paged_by(cx, &receiver.name, cx.now);
+    let who = people::everybody(cx, [&receiver.name], cx.now);
     let mut kinds = Vec::from_iter(receiver.integrations.iter().map(|one| String::from(one.name)));
     kinds.dedup();
+    let steps = Vec::from_iter(on_call::configured_steps(cx, &receiver.name, labels));
     html! {
         @if who == people::name(&receiver.name, None) {
             "notifies by " (and(&kinds))
         } @else {
             "wakes " bdi { (who) }
         }
-        @if let Some(step) = on_call::configured_steps(cx, &receiver.name, labels).next() {
-            ", then " bdi { (people::paged_by(cx, &step.receiver, cx.now + step.after)) }
-            " after " (brief(step.after))
+        @if let Some(first) = steps.first() {
+            @let next = steps.iter().take_while(|step| step.after == first.after);
+            @let names = next.map(|step| &step.receiver);
+            ", then " bdi { (people::everybody(cx, names, cx.now + first.after)) }
+            " after " (brief(first.after))
         }
     }
 }

@@ -198,10 +198,15 @@ async function take(button, word) {
 
 // Ends the acknowledgements of a problem or of an alert's page, unless it has others by now.
 async function leave(button, ids) {
-  const question = "The acknowledgement also covers other alerts. Remove it for all of them?";
-  if ("others" in button.dataset && !(await ask(question, "Unacknowledge all"))) return;
+  const load = () => page(button.dataset.link, "#main");
+  const pagedBy = (read) => one("[data-pages]", read)?.dataset.pages;
+  if ("others" in button.dataset) {
+    const who = pagedBy(await load());
+    const question = "The acknowledgement also covers other alerts. Remove it for all of them?";
+    if (!(await ask(question, who ? `Unacknowledge all and page ${who}` : "Unacknowledge all"))) return;
+  }
   const shown = new Set(ids.split(" "));
-  const read = await page(button.dataset.link, "#main");
+  const read = await load();
   const active = acknowledgementsOf(read);
   const isSeen = active.every((id) => shown.has(id));
   const { done, text } = await each(isSeen ? active : [], unacknowledge);
@@ -210,7 +215,7 @@ async function leave(button, ids) {
   if (!active.length) return notice("The acknowledgement had already ended, or the alerts have changed.");
   if (done.length) changedAt = performance.now();
   const removed = done.length > 1 ? `${done.length} acknowledgements removed.` : "Acknowledgement removed.";
-  notice(text || removed + stillOpen(read));
+  notice(text || removed + (pagedBy(read) ? ` Paging ${pagedBy(read)}.` : "") + stillOpen(read));
 }
 
 const silencesOf = (button, word) =>

@@ -22,6 +22,7 @@ function dress(within) {
     dressed.add(place);
     work(place);
   }
+  labelForAuthor();
 }
 
 // Makes the link to a list keep the search that the user came from.
@@ -65,18 +66,30 @@ function dressAuthor(form) {
 function dressReceiverChoice(select) {
   const choose = (event) => {
     event.preventDefault();
-    history.replaceState(null, "", `?${new URLSearchParams(/** @type {any} */ (new FormData(select.form)))}`);
+    const query = new URLSearchParams(/** @type {any} */ (new FormData(select.closest("form"))));
+    query.set(select.name, select.value);
+    history.replaceState(null, "", `?${query}`);
     refresh(true);
   };
   select.addEventListener("change", choose);
-  select.form.addEventListener("submit", choose);
   one("#main").addEventListener("submit", (event) => {
+    if (!select.isConnected) return;
+    if (event.submitter?.id === "choose") return choose(event);
     const form = event.target;
-    if (!form.matches("#escalate") || !select.isConnected) return;
-    if ((form.elements.receiver?.value ?? "") === select.value) return;
+    if (!form.matches("#escalate") || (form.elements.receiver?.value ?? "") === select.value) return;
     choose(event);
     notice("Nothing was escalated: the button did not have your choice yet. Check it, and try again.");
   });
+}
+
+// Gives the buttons that escalate the label for the user's name, since no step pages only its author.
+function labelForAuthor() {
+  const name = (one("#escalate [name=author]")?.value ?? recall("defaultCreator", "")).trim();
+  for (const label of every("[data-by-author]")) {
+    const texts = new Map(JSON.parse(label.dataset.byAuthor));
+    const text = texts.get(name.replace(/[A-Z]/g, (letter) => letter.toLowerCase())) ?? texts.get("");
+    if (label.firstChild.data !== text) label.firstChild.data = text;
+  }
 }
 
 // Makes the time fields of the form that takes a shift use the user's time zone, and the list of holders follow them.
@@ -191,6 +204,7 @@ function begin() {
     if (/** @type {any} */ (event.target).method === "post" && !event.defaultPrevented && !event.submitter?.hidden)
       showWaitingForPage();
   });
+  document.addEventListener("input", labelForAuthor);
   document.addEventListener("keydown", onKey);
 }
 addEventListener("DOMContentLoaded", begin);

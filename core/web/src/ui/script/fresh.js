@@ -200,7 +200,7 @@ async function fill(row) {
   try {
     const whole = await loadRow(row);
     if (whole) patch(one(".inner", row), one(".inner", whole));
-    showTimes(row);
+    dress(row);
   } catch (error) {
     notice(`The alerts of this problem could not be loaded. ${error.message}.`);
   }

@@ -28,7 +28,7 @@ impl Recording {
             give_way: || (),
             foresee: make_forecast,
         };
-        let query = query.with_history(self.run.world.0.clone().into_iter().collect());
+        let query = query.with_history(self.run.world.by_name.clone().into_iter().collect());
         let view = self.run.engine.snapshot().view();
         let response = query.response(&site, &view, self.run.now.wall, &context);
         String::from_utf8(response.body).expect("UTF-8")

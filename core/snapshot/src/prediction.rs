@@ -1,0 +1,257 @@
+//! Whom alerts will page, and when, if nothing changes. `/explain` and all pages of the web UI ask
+//! here.
+//!
+//! The times are those by which the engine sets its timers. A step is left out if a mute that is
+//! already scheduled comes before it, because the count then starts again.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    vec::Vec,
+};
+use core::{
+    cell::{OnceCell, RefCell},
+    iter::successors,
+    ops::Range,
+    time::Duration,
+};
+
+use campana_base::{
+    id::{AlertId, RouteId},
+    time::Timestamp,
+};
+use campana_model::{
+    alert::Entry,
+    group::Group,
+    on_call::{DueStep, Per},
+    page_label::is_page,
+    route::Route,
+    silence::Silence,
+};
+
+use crate::{Scratch, View};
+
+/// Maximum boundaries of time intervals that are examined for one route or maintenance window.
+/// Nothing is predicted after the last.
+const BOUNDARIES_MAX: usize = 64;
+
+/// The predictions at one time. It remembers what they share, so one serves a whole page.
+#[derive(Debug)]
+pub struct Prediction<'a> {
+    view: &'a View,
+    now: Timestamp,
+    /// The silences that have yet to begin.
+    pending_silences: OnceCell<Vec<Arc<Silence>>>,
+    open_periods: RefCell<BTreeMap<RouteId, Option<Range<Timestamp>>>>,
+}
+
+impl View {
+    /// Returns the predictions as of `now`.
+    pub fn prediction(&self, now: Timestamp) -> Prediction<'_> {
+        Prediction {
+            view: self,
+            now,
+            pending_silences: OnceCell::new(),
+            open_periods: RefCell::default(),
+        }
+    }
+}
+
+impl<'a> Prediction<'a> {
+    /// Returns the steps of an alert that are still to come, the earliest first. They include the
+    /// page of the person on call after an acknowledgement or a time interval.
+    pub fn steps(&self, id: AlertId) -> Vec<DueStep> {
+        let mut steps = Vec::new();
+        self.each_step(&[id], &mut |entry, step| {
+            steps.extend(self.is_sent(entry, &step).then_some(step));
+        });
+        steps.sort_by(|a, b| (a.due_at, &a.receiver).cmp(&(b.due_at, &b.receiver)));
+        steps.dedup_by(|a, b| (a.due_at, &a.receiver) == (b.due_at, &b.receiver));
+        steps
+    }
+
+    /// Returns the first of the [steps](Self::steps) of some alerts, and all others of that time.
+    pub fn next_steps(&self, alerts: &[AlertId]) -> Vec<DueStep> {
+        let mut next = Vec::<DueStep>::new();
+        self.each_step(alerts, &mut |entry, step| {
+            let is_new = next.iter().all(|known| {
+                step.due_at < known.due_at
+                    || step.due_at == known.due_at && step.receiver != known.receiver
+            });
+            if is_new && self.is_sent(entry, &step) {
+                next.retain(|known| known.due_at == step.due_at);
+                next.push(step);
+            }
+        });
+        next.sort_by(|a, b| a.receiver.cmp(&b.receiver));
+        next
+    }
+
+    /// Returns the receivers whose people are paged at once if some alerts lose their
+    /// acknowledgements.
+    pub fn paged_on_release(&self, alerts: &[AlertId]) -> BTreeSet<&'a Arc<str>> {
+        let (view, mut paged) = (self.view, BTreeSet::new());
+        let schedules = &view.config.extensions().schedules;
+        for (id, entry) in self.firing(alerts).take_while(|_| !schedules.is_empty()) {
+            for route in view.routes(id, entry).iter().map(|id| view.config.tree.route(*id)) {
+                if schedules.target(&route.receiver).is_some()
+                    && !paged.contains(&route.receiver)
+                    && self.open_period(route).is_some_and(|open| open.start == self.now)
+                    && !self.is_muted(entry)
+                {
+                    paged.insert(&route.receiver);
+                }
+            }
+        }
+        paged
+    }
+
+    /// Returns the current period in which no time interval mutes a route, or else the next.
+    pub fn open_period(&self, route: &Route) -> Option<Range<Timestamp>> {
+        if !has_intervals(route) {
+            return Some(self.now..Timestamp::MAX);
+        }
+        let mut known = self.open_periods.borrow_mut();
+        known.entry(route.id).or_insert_with(|| self.find_open_period(route)).clone()
+    }
+
+    fn find_open_period(&self, route: &Route) -> Option<Range<Timestamp>> {
+        let config = &self.view.config;
+        let next_boundary = |at: &Timestamp| {
+            let names = route.mute_time_intervals.iter().chain(route.active_time_intervals.iter());
+            names.filter_map(|name| config.intervals.next_boundary(name, *at)).min()
+        };
+        let is_open = |at: &Timestamp| config.muted_by(route, *at).is_empty();
+        let mut times = successors(Some(self.now), next_boundary);
+        let start = times.by_ref().take(BOUNDARIES_MAX).find(is_open)?;
+        let end = times.enumerate().find(|(count, at)| *count == BOUNDARIES_MAX || !is_open(at));
+        Some(start..end.map_or(Timestamp::MAX, |(_, at)| at))
+    }
+
+    fn firing(&self, alerts: &[AlertId]) -> impl Iterator<Item = (AlertId, &'a Entry)> {
+        let entries = alerts.iter().filter_map(|id| Some((*id, self.view.alerts.get(id.0)?)));
+        entries.filter(|(_, entry)| !entry.alert.is_resolved(self.now))
+    }
+
+    /// Offers the coming steps of some alerts that no time interval prevents.
+    fn each_step(&self, alerts: &[AlertId], offer: &mut dyn FnMut(&'a Entry, DueStep)) {
+        let (view, now) = (self.view, self.now);
+        let schedule = view.schedule(now);
+        // The alerts and routes whose counts will start at a flush.
+        let mut uncounted = Vec::new();
+        for (id, entry) in self.firing(alerts).take_while(|_| schedule.has_steps()) {
+            for route in view.routes(id, entry).iter().map(|id| view.config.tree.route(*id)) {
+                let has_steps = schedule.escalations.get(&route.receiver).is_some();
+                let Some(open) = has_steps.then(|| self.open_period(route)).flatten() else {
+                    continue;
+                };
+                if open.start > now || !self.is_counted(route, entry) {
+                    uncounted.extend(view.may_page_again(entry, now).then_some((route.id, id)));
+                } else if self.may_wait(entry) {
+                    let steps = view.steps_of(&route.receiver, entry, now).into_iter();
+                    let coming = steps.filter(|step| now < step.due_at && step.due_at < open.end);
+                    coming.for_each(|step| offer(entry, step));
+                }
+            }
+        }
+        uncounted.sort_unstable();
+        for (_, group) in view.groups.iter().take_while(|_| !uncounted.is_empty()) {
+            let is_wanted = |id: &&AlertId| uncounted.binary_search(&(group.route, **id)).is_ok();
+            let members = Vec::from_iter(group.members.iter().filter(is_wanted).copied());
+            for (id, entry) in self.firing(&members) {
+                self.project(group, id, entry).into_iter().for_each(|step| offer(entry, step));
+            }
+        }
+    }
+
+    /// Returns whether an alert whose count runs can have a step ahead. In a storm, this saves
+    /// listing the steps of each alert.
+    fn may_wait(&self, entry: &Entry) -> bool {
+        !self.view.config.extensions().escalations.is_empty()
+            || self.view.acknowledgement(entry, self.now).is_some()
+    }
+
+    fn is_counted(&self, route: &Route, entry: &Entry) -> bool {
+        let count = self.view.records.count(&route.receiver, entry.nflog_hash);
+        count.is_some_and(|count| count.since.is_some())
+    }
+
+    /// Returns the steps of the count that the group's first unmuted flush will start.
+    fn project(&self, group: &Group, id: AlertId, entry: &Entry) -> Vec<DueStep> {
+        let (view, now) = (self.view, self.now);
+        let (route, extensions) = (view.config.tree.route(group.route), view.config.extensions());
+        let (source, labels) = (&route.receiver, &entry.alert.labels);
+        let Some(open) = self.open_period(route) else { return Vec::new() };
+        let next_flush = view.wall_at(group.next_flush).max(now);
+        let flush = first_tick(next_flush, route.group_interval, open.start);
+        let routes = view.routes(id, entry);
+        let mut others = routes
+            .iter()
+            .map(|id| view.config.tree.route(*id))
+            .filter(|other| other.id != route.id);
+        // A count goes on until a flush has found the alert muted on all routes to its receiver.
+        if others.clone().any(|other| {
+            other.receiver == *source && (has_intervals(route) || has_intervals(other))
+        }) || self.is_counted(route, entry) && flush == next_flush
+        {
+            return Vec::new();
+        }
+        let since = view.acknowledgement(entry, now).map_or(flush, |own| own.ends_at.max(flush));
+        let mut steps = Vec::new();
+        // The first notification of a new alert is no step.
+        let is_delayed = since > next_flush || has_intervals(route) && group.flushes > 0;
+        if is_delayed && extensions.schedules.target(source).is_some() {
+            steps.push(DueStep::new(source, since, Duration::ZERO));
+        }
+        // The alert may take over a count that runs: from another route, or from its group.
+        let may_inherit = has_intervals(route)
+            && others.any(|other| extensions.steps.are_alike(source, &other.receiver, labels));
+        for escalation in extensions.steps.matching(source, labels).filter(|_| !may_inherit) {
+            if escalation.per != Per::Group || group.flushes == 0 || group.members.len() == 1 {
+                let own = escalation.steps.iter();
+                steps.extend(own.map(|step| DueStep::new(&step.receiver, since, step.after)));
+            }
+        }
+        steps.retain(|step| now < step.due_at && step.due_at < open.end);
+        steps
+    }
+
+    /// Returns whether a step reaches somebody, and no silence, inhibition or maintenance window
+    /// comes before it.
+    fn is_sent(&self, entry: &Entry, step: &DueStep) -> bool {
+        let (view, labels) = (self.view, &entry.alert.labels);
+        let pending = self.pending_silences.get_or_init(|| {
+            view.silences.iter().filter(|silence| self.now < silence.starts_at).cloned().collect()
+        });
+        let is_silenced = || {
+            pending
+                .iter()
+                .any(|silence| silence.starts_at <= step.due_at && silence.matches(labels))
+        };
+        let intervals = &view.config.intervals;
+        let is_in_window = || {
+            view.config.extensions().maintenance_windows.matching(labels).any(|window| {
+                let times = successors(Some(self.now), |at| window.next_boundary(intervals, *at));
+                let mut before = times.take_while(|at| *at <= step.due_at).enumerate();
+                before.any(|(count, at)| count == BOUNDARIES_MAX || window.is_active(intervals, at))
+            })
+        };
+        !view.config.discards(&step.receiver)
+            && (is_page(labels) || !(self.is_muted(entry) || is_silenced() || is_in_window()))
+    }
+
+    fn is_muted(&self, entry: &Entry) -> bool {
+        self.view.muting(entry, self.now, &mut Scratch::default()).is_muted()
+    }
+}
+
+fn has_intervals(route: &Route) -> bool {
+    !route.mute_time_intervals.is_empty() || !route.active_time_intervals.is_empty()
+}
+
+/// Returns the first of the times `first`, `first + interval` and so on that is not before `from`.
+pub(crate) fn first_tick(first: Timestamp, interval: Duration, from: Timestamp) -> Timestamp {
+    let interval = interval.as_nanos().max(1);
+    let wait = from.since(first).as_nanos().next_multiple_of(interval);
+    first + Duration::from_nanos(u64::try_from(wait).unwrap_or(u64::MAX))
+}
