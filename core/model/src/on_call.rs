@@ -5,6 +5,7 @@ pub mod absence;
 pub mod acknowledgement;
 mod acknowledgements;
 mod calendar;
+mod contacts;
 mod duty;
 pub mod escalation;
 pub mod hand_page;
@@ -36,6 +37,7 @@ pub mod warnings;
 pub use self::{
     acknowledgement::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},
     acknowledgements::Acknowledgements,
+    contacts::Selected,
     duty::Duty,
     escalation::DueStep,
     hand_page::{HandPage, PageDraft, PageError, Paged},
@@ -46,7 +48,7 @@ pub use self::{
     overrides::{Override, OverrideDraft, OverrideError, Overrides},
     reach::Reach,
     roster::{Roster, Shift},
-    schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
+    schedule::{Contact, OnCallSchedule, OnCallTarget, Person, Schedules},
     settings::{AcknowledgementSettings, Escalation, EscalationStep, Per},
     store::OnCallStore,
     typed_time::{parse_printed_time, parse_shift_time},

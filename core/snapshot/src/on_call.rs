@@ -97,8 +97,8 @@ impl View {
         *step.receiver == *receiver && !step.is_first()
             || self
                 .roster()
-                .selected(&step.receiver, step.due_at.max(now))
-                .any(|it| **it == *receiver)
+                .contacts(&step.receiver, step.due_at.max(now))
+                .any(|(delay, name)| delay.is_zero() && **name == *receiver)
     }
 
     /// As [`escalation_steps`](Self::escalation_steps), with the first notifications of people.
@@ -125,6 +125,15 @@ impl View {
         let mut steps = self.schedule(now).steps(source, entry.nflog_hash, &entry.alert);
         // A single post has no further round after its last step.
         steps.retain(|step| entry.watch != Watch::Lingering || step.due_at <= now);
+        steps.retain(|step| !self.is_cancelled(step, now));
         steps
+    }
+
+    /// Returns whether a step is a later entry of a contact list whose person's shift ends first.
+    pub fn is_cancelled(&self, step: &DueStep, now: Timestamp) -> bool {
+        step.entry.as_ref().filter(|_| now < step.due_at).is_some_and(|run| {
+            let person_at = |at| self.roster().paged_by(&run.step.receiver, at).person;
+            person_at(run.start.max(now)) != person_at(step.due_at)
+        })
     }
 }

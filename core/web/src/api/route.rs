@@ -113,11 +113,14 @@ impl Target<'_> {
         Self { endpoint, handler, permission, id: Cow::Borrowed("") }
     }
 
-    /// Returns the permission that will do instead of the usual one. Whoever may answer a page by
-    /// hand may resolve it, and the engine checks the rest.
+    /// Returns the permission that will do instead of the usual one. Whoever may acknowledge may
+    /// resolve a page by hand, and test their own receivers. The engine checks the rest.
     pub(super) fn alternative_permission(&self) -> Option<Permission> {
-        matches!(self.endpoint, Endpoint::HandPageForm | Endpoint::V2(Operation::ResolvePage))
-            .then_some(Acknowledge)
+        matches!(
+            self.endpoint,
+            Endpoint::HandPageForm | Endpoint::V2(Operation::ResolvePage | Operation::TestReceiver)
+        )
+        .then_some(Acknowledge)
     }
 }
 
