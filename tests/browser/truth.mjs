@@ -174,20 +174,19 @@ export const scriptedTruth = {
       await see(page, "would have reached nobody");
       const link = new URL(await page.getAttribute(".diffs a", "href"), url).searchParams;
       const days = (Date.parse(link.get("to")) - Date.parse(link.get("from"))) / 86400e3;
-      const result = page.url();
+      await page.reload();
+      const [period, main] = [await page.inputValue("#since"), await text(page, "main")];
+      await inspect(page);
+      await screenshot(page, `${world.name}-what-if-result-${world.look}`);
       await page.fill("#config", "route: {");
       const isMarked = await page.getByText("The form has changed").isVisible();
       await page.click("text=Compare");
       await page.waitForSelector("#problem:visible");
       const verdicts = await page.locator(".trouble").count();
-      await page.goto(result);
-      const main = await text(page, "main");
       assert.deepEqual(
-        [isMarked, verdicts, await page.inputValue("#since"), Math.round(days), /07:00 in UTC/.test(main)],
+        [isMarked, verdicts, period, Math.round(days), /07:00 in UTC/.test(main)],
         [true, 0, "14d", 14, true],
       );
-      await inspect(page);
-      await screenshot(page, `${world.name}-what-if-result-${world.look}`);
     },
     { allow: [/400/] },
   ),

@@ -130,7 +130,7 @@ impl View {
     }
 
     /// Returns whether a step is a later entry of a contact list whose person's shift ends first.
-    pub fn is_cancelled(&self, step: &DueStep, now: Timestamp) -> bool {
+    pub(crate) fn is_cancelled(&self, step: &DueStep, now: Timestamp) -> bool {
         step.entry.as_ref().filter(|_| now < step.due_at).is_some_and(|run| {
             let person_at = |at| self.roster().paged_by(&run.step.receiver, at).person;
             person_at(run.start.max(now)) != person_at(step.due_at)

@@ -20,10 +20,11 @@ use campana_base::{
     id::{AlertId, RouteId},
     time::Timestamp,
 };
+use campana_labels::Labels;
 use campana_model::{
     alert::Entry,
     group::Group,
-    on_call::{DueStep, Per},
+    on_call::{DueStep, Per, escalation::ListEntry},
     page_label::is_page,
     route::Route,
     silence::Silence,
@@ -59,7 +60,8 @@ impl View {
 
 impl<'a> Prediction<'a> {
     /// Returns the steps of an alert that are still to come, the earliest first. They include the
-    /// page of the person on call after an acknowledgement or a time interval.
+    /// later entries of contact lists, and the page of the person on call after an acknowledgement
+    /// or a time interval.
     pub fn steps(&self, id: AlertId) -> Vec<DueStep> {
         let mut steps = Vec::new();
         self.each_step(&[id], &mut |entry, step| {
@@ -104,6 +106,18 @@ impl<'a> Prediction<'a> {
             }
         }
         paged
+    }
+
+    /// Returns the notification of `source` at a time, and the first round of steps that follows
+    /// it for an alert with these labels, the earliest first.
+    pub fn steps_from(&self, source: &Arc<str>, labels: &Labels, at: Timestamp) -> Vec<DueStep> {
+        let escalations = self.view.config.extensions().steps.matching(source, labels);
+        let configured = escalations.flat_map(|escalation| &escalation.steps);
+        let mut steps = Vec::from([DueStep::new(source, at, Duration::ZERO)]);
+        steps.extend(configured.map(|step| DueStep::new(&step.receiver, at, step.after)));
+        steps.extend(Vec::from_iter(steps.iter().flat_map(|step| self.later_entries(step))));
+        steps.sort_by_key(|step| step.due_at);
+        steps
     }
 
     /// Returns the current period in which no time interval mutes a route, or else the next.
@@ -167,7 +181,7 @@ impl<'a> Prediction<'a> {
     /// Returns whether an alert whose count runs can have a step ahead. In a storm, this saves
     /// listing the steps of each alert.
     fn may_wait(&self, entry: &Entry) -> bool {
-        !self.view.config.extensions().escalations.is_empty()
+        self.view.config.extensions().has_later_steps()
             || self.view.acknowledgement(entry, self.now).is_some()
     }
 
@@ -197,12 +211,9 @@ impl<'a> Prediction<'a> {
             return Vec::new();
         }
         let since = view.acknowledgement(entry, now).map_or(flush, |own| own.ends_at.max(flush));
-        let mut steps = Vec::new();
-        // The first notification of a new alert is no step.
-        let is_delayed = since > next_flush || has_intervals(route) && group.flushes > 0;
-        if is_delayed && extensions.schedules.target(source).is_some() {
-            steps.push(DueStep::new(source, since, Duration::ZERO));
-        }
+        let is_on_call = extensions.schedules.target(source).is_some();
+        let mut steps =
+            Vec::from_iter(is_on_call.then(|| DueStep::new(source, since, Duration::ZERO)));
         // The alert may take over a count that runs: from another route, or from its group.
         let may_inherit = has_intervals(route)
             && others.any(|other| extensions.steps.are_alike(source, &other.receiver, labels));
@@ -212,12 +223,34 @@ impl<'a> Prediction<'a> {
                 steps.extend(own.map(|step| DueStep::new(&step.receiver, since, step.after)));
             }
         }
-        steps.retain(|step| now < step.due_at && step.due_at < open.end);
+        // So may a contact list, if another route has begun it.
+        if routes.len() == 1 || !routes.iter().any(|id| has_intervals(view.config.tree.route(*id)))
+        {
+            let entries = Vec::from_iter(steps.iter().flat_map(|step| self.later_entries(step)));
+            steps.extend(entries);
+        }
+        // The first notification of a new alert is no step.
+        let is_delayed = since > next_flush || has_intervals(route) && group.flushes > 0;
+        steps.retain(|step| {
+            (is_delayed || !step.is_first()) && now < step.due_at && step.due_at < open.end
+        });
         steps
     }
 
-    /// Returns whether a step reaches somebody, and no silence, inhibition or maintenance window
-    /// comes before it.
+    /// Returns the later entries of the contact list that a step will start.
+    fn later_entries(&self, step: &DueStep) -> Vec<DueStep> {
+        let contacts = self.view.roster().contacts(&step.receiver, step.due_at);
+        let entries = contacts.filter(|(delay, _)| !delay.is_zero()).map(|(delay, receiver)| {
+            let mut entry = step.clone();
+            (entry.receiver, entry.due_at) = (receiver.clone(), step.due_at + delay);
+            entry.entry = Some(Arc::new(ListEntry { step: step.clone(), start: step.due_at }));
+            entry
+        });
+        entries.filter(|entry| !self.view.is_cancelled(entry, self.now)).collect()
+    }
+
+    /// Returns whether a step reaches somebody at its time, and no silence, inhibition or
+    /// maintenance window comes before it.
     fn is_sent(&self, entry: &Entry, step: &DueStep) -> bool {
         let (view, labels) = (self.view, &entry.alert.labels);
         let pending = self.pending_silences.get_or_init(|| {
@@ -236,7 +269,12 @@ impl<'a> Prediction<'a> {
                 before.any(|(count, at)| count == BOUNDARIES_MAX || window.is_active(intervals, at))
             })
         };
-        !view.config.discards(&step.receiver)
+        let contacts = view.roster().contacts(&step.receiver, step.due_at);
+        let own = Some(&step.receiver).filter(|_| !step.is_first());
+        let at_once = contacts.filter_map(|(delay, name)| delay.is_zero().then_some(name));
+        let mut senders =
+            at_once.chain(own).filter_map(|name| view.config.receiver(name));
+        senders.any(|sender| !sender.integrations.is_empty())
             && (is_page(labels) || !(self.is_muted(entry) || is_silenced() || is_in_window()))
     }
 

@@ -26,7 +26,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_base::rng::Seed;
+use campana_base::{event::Event, rng::Seed};
 use campana_client::HttpResponse;
 use campana_config::settings::Settings;
 use campana_core::{
@@ -34,7 +34,6 @@ use campana_core::{
     id::CallId,
     label::Labels,
     simulation::{
-        RecordingReceivers,
         compare::REPLAY_TOLERANCE,
         run::{Run, World, successful_result},
         with_logging_integrations,
@@ -242,7 +241,15 @@ fn a_real_recording_is_replayed_compared_and_tested() {
 #[derive(Default)]
 struct Files {
     by_name: BTreeMap<String, Vec<u8>>,
-    receivers: RecordingReceivers,
+    received: Vec<Received>,
+}
+
+/// A notification that a logging receiver has got.
+struct Received {
+    at: Timestamp,
+    receiver: Arc<str>,
+    /// The number of its firing alerts.
+    firing: u64,
 }
 
 /// The URL of a receiver that fails in a recording.
@@ -268,8 +275,8 @@ impl World for Files {
             {
                 Some(Input::Sent(id, Ok(HttpResponse { status: 500, ..HttpResponse::default() })))
             }
-            engine::Output::Log(event) => {
-                self.receivers.on_event(now, event);
+            engine::Output::Log(Event::Notification { receiver, firing, .. }) => {
+                self.received.push(Received { at: now.wall, receiver, firing });
                 None
             }
             output => successful_result(output),

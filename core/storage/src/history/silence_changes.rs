@@ -122,7 +122,9 @@ impl<'a> Versions<'a> {
             let silence = self.history.silence(index);
             (silence.ends_at, SilenceEvent { silence, change: SilenceChange::RanOut, user: None })
         });
-        changes.map(|event| (event.silence.updated_at, event)).chain(ends).collect()
+        let all = changes.map(|event| (event.silence.updated_at, event)).chain(ends);
+        // As precise as the events that follow at the same instant.
+        all.map(|(at, event)| (Timestamp::from_micros(at.as_micros()), event)).collect()
     }
 
     fn versions(&self, index: SilenceIndex) -> &[SilenceIndex] {

@@ -74,7 +74,12 @@ impl RecordedHistory {
         }
         for event in self.select_any(query) {
             let at = event.time();
-            all.extend(core::iter::from_fn(|| added.next_if(|entry| entry.at < at)));
+            // The end of a silence causes a notification, and a post causes a mute.
+            let is_earlier = |entry: &TimelineEntry<'_>| match entry.event {
+                TimelineEvent::Silence(_) => entry.at <= at,
+                _ => entry.at < at,
+            };
+            all.extend(core::iter::from_fn(|| added.next_if(is_earlier)));
             let event = match event {
                 AnyEvent::Event(Event { kind: EventKind::Notification(index), .. }) => {
                     let sent = self.notification(index);

@@ -56,7 +56,7 @@ use super::{
 const STEPS_MAX: usize = 40;
 
 /// The maximum number of receivers whose next notification the timeline shows.
-const RECEIVERS_MAX: usize = 4;
+const RECEIVERS_MAX: usize = 12;
 
 /// Renders the page of a current alert, or else of a firing in history. `path` is a fingerprint,
 /// which a slash and a time in Unix milliseconds may follow. `days` is the number of days of
@@ -404,8 +404,9 @@ fn failure(
             Some(at) => { "notified at " (cx.time(at)) " by " (and(&reached)) ", but " },
             None => { b { "not notified" } ", " },
         }
-        @for (integration, since, error) in &failing {
-            @if notified_at.is_some() || failing.len() > 1 { b { (integration) } " is " }
+        @let count = if notified_at.is_some() { failing.len() } else { 1 };
+        @for (integration, since, error) in failing.iter().take(count) {
+            @if notified_at.is_some() { b { (integration) } " is " }
             "failing for " (cx.age(*since)) ": "
             (short(&cx.view.config.error_for(cx.actor, error), 200)) ". "
         }
@@ -451,8 +452,14 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
             _ => "notification",
         };
         // The item is for the receiver's own integrations. The person's channel has another one.
-        let owner = cx.view.config.extensions().schedules.owner(&item.receiver);
-        let who = people::name(owner.map_or(&*item.receiver, |it| it), None);
+        let schedules = &cx.view.config.extensions().schedules;
+        let owner = schedules.owner(&item.receiver);
+        let mut who = people::name(owner.unwrap_or(&item.receiver), None);
+        let is_other_channel =
+            |name: &Arc<str>| *name != item.receiver && schedules.owner(name) == owner;
+        if owner.is_some() && forecast.first.iter().any(|other| is_other_channel(&other.receiver)) {
+            who += &format!(" via {}", short(&item.receiver, 60));
+        }
         let text = match (item.failure(cx.view).is_some(), item.at <= cx.now.max(cx.view.at.wall)) {
             (true, true) => format!("{who}: the {kind} is being retried"),
             (true, false) => format!("{who}: next attempt of the {kind}"),

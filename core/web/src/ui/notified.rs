@@ -237,7 +237,10 @@ fn examine(
         }
     }
     let is_step = *receiver != route.receiver
-        && view.roster().selected(&route.receiver, cx.now).all(|it| it != receiver);
+        && view
+            .roster()
+            .contacts(&route.receiver, cx.now)
+            .all(|(delay, name)| name != receiver || !delay.is_zero());
     let has_due_step = |id: &AlertId| {
         view.alerts.get(id.0).is_some_and(|entry| {
             let steps = view.steps_to(receiver, (*id, entry), cx.now);

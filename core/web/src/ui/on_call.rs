@@ -167,14 +167,14 @@ pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Markup {
 pub(super) fn next_page(cx: Context<'_>, alerts: &[AlertId]) -> Option<Markup> {
     let steps = cx.prediction.next_steps(alerts);
     let at = steps.first()?.due_at;
-    let who = people::everybody(cx, steps.iter().map(|step| &step.receiver), at);
+    let who = people::of_steps(cx, &steps);
     Some(html! { bdi { (who) } " at " (cx.time(at)) })
 }
 
 /// Names whom some alerts page at once if they lose their acknowledgements.
 pub(super) fn paged_on_release(cx: Context<'_>, alerts: &[AlertId]) -> Option<String> {
     let receivers = cx.prediction.paged_on_release(alerts);
-    (!receivers.is_empty()).then(|| people::everybody(cx, receivers, cx.now))
+    (!receivers.is_empty()).then(|| people::on_call(cx, receivers, cx.now))
 }
 
 /// Renders the label of a button that ends the acknowledgements of some alerts.

@@ -35,31 +35,72 @@ pub(super) fn name(receiver: &str, duty: Option<&Duty>) -> String {
 /// Names whom a receiver pages at a time.
 pub(super) fn paged_by(cx: Context<'_>, receiver: &Arc<str>, at: Timestamp) -> String {
     let roster = cx.view.roster();
-    let channel = roster.selected(receiver, at).last().unwrap_or(receiver);
+    let channel = roster.first_channel(receiver, at).unwrap_or(receiver);
     name(channel, Some(&roster.paged_by(receiver, at)))
 }
 
-/// Names everybody whom some receivers page at a time: their people, and the chat of a team whose
-/// receiver has integrations beside its `on_call` key.
+/// Names everybody whom some receivers page at a time.
 pub(super) fn everybody<'a>(
     cx: Context<'_>,
     receivers: impl IntoIterator<Item = &'a Arc<str>>,
     at: Timestamp,
 ) -> String {
-    let config = &cx.view.config;
-    let is_team_channel = |name: &&Arc<str>| {
-        config.extensions().schedules.target(name).is_some()
-            && config.receiver(name).is_some_and(|receiver| !receiver.integrations.is_empty())
-    };
-    let mut names = Vec::new();
-    for receiver in receivers {
-        let chain = [receiver].into_iter().chain(cx.view.roster().selected(receiver, at));
-        let teams = chain.filter(is_team_channel).map(|team| name(team, None));
-        for name in teams.chain([paged_by(cx, receiver, at)]) {
-            names.extend((!names.contains(&name)).then_some(name));
+    distinct(receivers.into_iter().flat_map(|receiver| recipients(cx, receiver, at, true)))
+}
+
+/// As [`everybody`], without the receivers' own integrations, which the end of an acknowledgement
+/// does not notify.
+pub(super) fn on_call<'a>(
+    cx: Context<'_>,
+    receivers: impl IntoIterator<Item = &'a Arc<str>>,
+    at: Timestamp,
+) -> String {
+    distinct(receivers.into_iter().flat_map(|receiver| recipients(cx, receiver, at, false)))
+}
+
+/// Names everybody whom some steps page. A later entry of a contact list has its channel:
+/// `ann (on call) via ann/sms`.
+pub(super) fn of_steps(cx: Context<'_>, steps: &[DueStep]) -> String {
+    distinct(steps.iter().flat_map(|step| {
+        let owner = cx.view.config.extensions().schedules.owner(&step.receiver);
+        let duty = step
+            .entry
+            .as_ref()
+            .map(|run| cx.view.roster().paged_by(&run.step.receiver, step.due_at));
+        match duty.filter(|duty| owner.is_some() && duty.person.as_ref() == owner) {
+            Some(duty) => {
+                let channel = short(&step.receiver, NAME_MAX);
+                Vec::from([format!("{} via {channel}", name(&step.receiver, Some(&duty)))])
+            }
+            None => recipients(cx, &step.receiver, step.due_at, !step.is_first()),
         }
+    }))
+}
+
+/// Names the person of a receiver, and whoever is notified with them: the others at the start of
+/// their list and, `with_own` integrations of the receiver, the chat of their team.
+fn recipients(cx: Context<'_>, receiver: &Arc<str>, at: Timestamp, with_own: bool) -> Vec<String> {
+    let (config, roster) = (&cx.view.config, cx.view.roster());
+    let (person, first) =
+        (roster.paged_by(receiver, at).person, roster.first_channel(receiver, at));
+    let contacts =
+        roster.contacts(receiver, at).filter_map(|(delay, name)| delay.is_zero().then_some(name));
+    let senders = with_own.then_some(receiver).into_iter().chain(contacts);
+    let senders = senders
+        .filter(|name| config.receiver(name).is_some_and(|own| !own.integrations.is_empty()));
+    let others = senders.filter(|name| *name != first.unwrap_or(receiver)).filter_map(|sender| {
+        let owner = roster.schedules.owner(sender);
+        (owner.is_none() || owner != person.as_ref()).then(|| name(owner.unwrap_or(sender), None))
+    });
+    others.chain([paged_by(cx, receiver, at)]).collect()
+}
+
+fn distinct(names: impl Iterator<Item = String>) -> String {
+    let mut all = Vec::new();
+    for name in names {
+        all.extend((!all.contains(&name)).then_some(name));
     }
-    and(&names)
+    and(&all)
 }
 
 /// Says how a person came to have an alert that fires since a time, unless by a regular shift.
@@ -77,6 +118,13 @@ pub(super) fn takeover(
 
 /// Says why a step is due, unless it is the first notification.
 pub(super) fn step_reason(cx: Context<'_>, entry: &Entry, step: &DueStep) -> Option<String> {
+    if let Some(run) = &step.entry {
+        let own = format!("contact list after {}", brief(step.due_at.since(run.start)));
+        return Some(
+            step_reason(cx, entry, &run.step)
+                .map_or(own.clone(), |first| format!("{first}, {own}")),
+        );
+    }
     match cx.view.schedule(cx.now).request_of(entry.nflog_hash, step) {
         _ if step.is_first() => None,
         Some(it) => Some(format!("escalated by {}", short(&it.created_by, NAME_MAX))),
@@ -114,14 +162,15 @@ pub(super) fn holder(
     let mut entries = alerts.filter_map(|id| Some((id, cx.view.alerts.get(id.0)?)));
     let (id, entry) = entries.find(|it| cx.view.acknowledgement(it.1, cx.now).is_none())?;
     let step = reached(cx, id, entry)?;
-    let channel = cx.view.roster().selected(&step.receiver, cx.now).last();
+    let channel = cx.view.roster().first_channel(&step.receiver, cx.now);
+    let selecting = step.entry.as_ref().map_or(&step.receiver, |run| &run.step.receiver);
     let to = receivers.iter().find(|it| it.receiver == *channel.unwrap_or(&step.receiver))?;
     let since = firing::start(&entry.alert);
     let takeover = to.duty.as_ref().and_then(|it| takeover(it, since, &|at| cx.clock(at)));
     let reasons = Vec::from_iter(step_reason(cx, entry, &step).into_iter().chain(takeover));
     let is_person = to.duty.as_ref().is_some_and(|it| it.person.is_some());
     Some(html! {
-        b { bdi { (paged_by(cx, &step.receiver, cx.now)) } }
+        b { bdi { (paged_by(cx, selecting, cx.now)) } }
         @match to.status {
             DeliveryStatus::Notified(at) if at >= step.due_at => {
                 (if is_person { ", paged " } else { ", notified " }) (cx.time(at))

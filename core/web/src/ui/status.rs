@@ -10,7 +10,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::cmp::Reverse;
+use core::{cmp::Reverse, slice};
 
 use campana_base::{abbreviate::abbreviate, id::RouteId, time::Timestamp};
 use campana_gossip::MissingPeer;
@@ -19,7 +19,10 @@ use campana_labels::{
     parse::{self, ParseError},
     split_labels,
 };
-use campana_model::page_label::{PAGE_LABEL, exported, is_page};
+use campana_model::{
+    on_call::DueStep,
+    page_label::{PAGE_LABEL, exported, is_page},
+};
 use campana_snapshot::{ClusterView, Scratch};
 use campana_template::subject_of;
 use maud::{Markup, html};
@@ -31,7 +34,7 @@ use super::{
     formatting::{and, brief, long, muting_intervals, plural, short},
     heartbeats,
     layout::{self, Head, Tab, icon},
-    maintenance, on_call, people, warnings,
+    maintenance, people, warnings,
 };
 
 /// Maximum routes in the diagram of the routing tree; more would be unreadable.
@@ -309,24 +312,34 @@ fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     let mut periods = Vec::from_iter(periods);
     periods.sort_by_key(|(source, open)| (*source, open.start, Reverse(open.end)));
     periods.dedup_by_key(|(source, _)| *source);
-    let named = |receiver: &Arc<str>, at| {
-        let who = people::everybody(cx, [receiver], at);
+    let named = |step: &DueStep| {
+        let receiver = &step.receiver;
+        let who = match step.entry {
+            Some(_) => people::of_steps(cx, slice::from_ref(step)),
+            None => people::everybody(cx, [receiver], step.due_at),
+        };
         html! {
             b { bdi { (who) } }
-            @if who != **receiver { " through " bdi { (short(receiver, 60)) } }
-            @if notifies_nobody(cx, receiver, at) { span.crit { ", which notifies nobody" } }
+            @if who != **receiver && step.entry.is_none() {
+                " through " bdi { (short(receiver, 60)) }
+            }
+            @if notifies_nobody(cx, receiver, step.due_at) {
+                span.crit { ", which notifies nobody" }
+            }
         }
     };
     html! { @for (source, open) in periods {
-        @let steps = Vec::from_iter(on_call::configured_steps(cx, source, labels));
-        @let count = steps.partition_point(|step| open.start + step.after < open.end);
-        @if !steps.is_empty() || people::paged_by(cx, source, open.start) != **source {
+        @let steps = cx.prediction.steps_from(source, labels, open.start);
+        @let count = steps.partition_point(|step| step.due_at < open.end);
+        @if steps.len() > 1 || people::paged_by(cx, source, open.start) != **source {
             dl.facts.pages-of {
-                dt { @if open.start > cx.now { "At " (cx.time(open.start)) } @else { "At once" } }
-                dd { (named(source, open.start)) }
                 @for step in &steps[..count] {
-                    dt { "After " (brief(step.after)) }
-                    dd { (named(&step.receiver, open.start + step.after)) }
+                    dt { @match step.due_at.since(open.start) {
+                        after if !after.is_zero() => { "After " (brief(after)) },
+                        _ if open.start > cx.now => { "At " (cx.time(open.start)) },
+                        _ => "At once",
+                    } }
+                    dd { (named(step)) }
                 }
                 @if count < steps.len() {
                     dt { "At " (cx.time(open.end)) } dd { "muted, before its next step" }

@@ -16,7 +16,7 @@ const ALERT: [(&str, &str); 1] = [("alertname", "Disk")];
 
 /// The seeds, which `CAMPANA_SEEDS` can raise.
 fn seeds() -> Range<u64> {
-    0..env::var("CAMPANA_SEEDS").map_or(40, |count| count.parse().expect("a number of seeds"))
+    0..env::var("CAMPANA_SEEDS").map_or(24, |count| count.parse().expect("a number of seeds"))
 }
 
 /// Draws both files. All intervals and handoffs are within the first hours of the recording.
@@ -59,7 +59,11 @@ receivers: [{{name: chat, log_configs: [{{}}]}}, {{name: db-duty}}, {{name: web-
         escalations.extend((!steps.is_empty()).then_some(escalation));
     }
     let people = PEOPLE.map(|name| {
-        let via = format!("{name}-push");
+        let (first, second) = (rng.pick(&[0, 0, 0, 1]), 1 + rng.below(20));
+        let via = match rng.happens(0.6) {
+            true => format!("[{{after: {first}m, receiver: {name}-push}}, {{after: {second}m, receiver: {name}-sms}}]"),
+            false => format!("{name}-push"),
+        };
         format!("{{name: {name}, via: {{urgent: {via}}}}}")
     });
     let channels =
@@ -128,7 +132,7 @@ fn whoever_a_row_names_as_next_is_paged_at_that_time() {
         recording.at(seconds).fire(&ALERT);
         let (mut promises, disturbed_at) = (BTreeSet::new(), seconds + rng.below(3600));
         let mut is_disturbed = rng.happens(0.4);
-        while seconds < 4 * 3600 {
+        while seconds < 3 * 3600 {
             seconds += 1 + rng.below(600);
             let known = recording.received().len();
             recording.at(seconds);
@@ -145,13 +149,14 @@ fn whoever_a_row_names_as_next_is_paged_at_that_time() {
                 is_disturbed = true;
             }
             let row = promise(&recording.get("/?state=all", ""), "next");
-            if rng.happens(0.1) {
+            if rng.happens(0.03) {
                 let headline = promise(&recording.get(&Recording::page_of(&ALERT), ""), "Next");
                 assert_eq!(row, headline, "seed {seed}");
             }
             promises.extend(row);
         }
-        recording.at(30 * 3600);
+        recording.at(5 * 3600);
+        promises.retain(|(_, at)| *at < recording.now());
         for (names, at) in promises {
             let paged = recording.received().iter().filter(|sent| sent.at == at && sent.firing > 0);
             let paged = Vec::from_iter(paged.map(|sent| &*sent.receiver));

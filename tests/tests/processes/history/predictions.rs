@@ -104,7 +104,7 @@ fn the_end_of_an_acknowledgement_names_everybody_whom_it_pages() {
         (Recording::on_monday(MAIN, EXTENSIONS), Recording::page_of(&labels));
     let body = json!({"matchers": [{"name": "alertname", "value": "Disk", "isRegex": false}], "createdBy": "ann", "duration": "30m"});
     recording.fire(&labels).at(60).post_json("/api/v2/acknowledgements", &body).at(120);
-    let everybody = "ann (on call), web-duty and dee (on call)";
+    let everybody = "ann (on call) and dee (on call)";
     for path in ["/", &page] {
         let text = recording.read(path);
         assert_has(&text, &format!("ext: {everybody} at 06:31"));
@@ -112,13 +112,16 @@ fn the_end_of_an_acknowledgement_names_everybody_whom_it_pages() {
     }
     assert_has(&recording.read("/acknowledge"), &format!("Unacknowledge and page {everybody}"));
 
+    // A first page also goes to the chat of the team.
+    assert_has(&recording.read("/page"), "wakes web-duty and dee (on call)");
+
     let known = recording.received().len();
     let id = recording.view().acknowledgements().iter().next().expect("one").id.clone();
     recording.request(super::Request::ExpireAcknowledgement(id)).at(130);
     let mut paged =
         Vec::from_iter(recording.received()[known..].iter().map(|sent| &*sent.receiver));
     paged.sort_unstable();
-    assert_eq!(paged, ["ann-push", "dee-push", "web-duty"]);
+    assert_eq!(paged, ["ann-push", "dee-push"]);
 }
 
 #[test]
@@ -142,4 +145,34 @@ fn the_routing_tester_refuses_two_values_of_a_label() {
     let text = Recording::on_monday(MAIN, EXTENSIONS).read("/status?labels=team%3Ddb+team%3Dweb");
     assert_has(&text, "the label team has two values");
     assert_lacks(&text, "Routed to");
+}
+
+#[test]
+fn the_entries_of_a_contact_list_are_predicted_and_recorded() {
+    let list = "{push: [ann-push, {after: 2m, receiver: ann-sms}]}";
+    let extensions =
+        EXTENSIONS.replace("{push: ann-push}", list) + "\n- {name: ann-sms, log_configs: [{}]}";
+    let (mut recording, page) =
+        (Recording::on_monday(MAIN, &extensions), Recording::page_of(&DISK));
+    let tester = recording.read("/status?labels=alertname%3DDisk");
+    assert_has(
+        &tester,
+        "At onceann (on call) through db-dutyAfter 2mann (on call) via ann-smsAfter 2h",
+    );
+    assert_has(&tester, "pages ann (on call) via ann-push and ann-sms");
+    for seconds in [5, 60] {
+        recording.fire(&DISK).at(seconds);
+        assert_has(&recording.read("/"), "next: ann (on call) via ann-sms at 06:02");
+    }
+    let text = recording.read(&page);
+    assert_has(&text, "ann (on call), paged 06:00, no answer");
+    assert_has(
+        &text,
+        "will be notified at 06:02 unless somebody acknowledgescontact list after 2m",
+    );
+    assert_has(&text, "06:02ann via ann-sms: ");
+
+    let text = recording.at(200).read(&page);
+    assert_has(&text, "ann (on call), paged 06:02, no answer · contact list after 2m");
+    assert_has(&text, "06:02ann (on call) was notified via ann-sms");
 }

@@ -14,7 +14,7 @@ use campana_core::{
     engine::{Input, Request, Start, load_config},
     id::CallId,
     label::{Labels, Matchers, Mode, parse},
-    simulation::{ForecastNotification, run::Run, with_logging_integrations},
+    simulation::{run::Run, with_logging_integrations},
     time::{Instant, Now, Stamp, Timestamp, rfc3339::parse_rfc3339},
 };
 use campana_model::{alert::AlertBatch, silence::Draft};
@@ -25,7 +25,7 @@ use campana_storage::{
 };
 use tempfile::TempDir;
 
-use super::Files;
+use super::{Files, Received};
 
 const FIRST: Instant = Instant::from_nanos(0);
 
@@ -65,8 +65,8 @@ impl Recording {
     }
 
     /// Returns what the receivers with `log_configs` have got.
-    pub(super) fn received(&self) -> &[ForecastNotification] {
-        &self.run.world.receivers.told
+    pub(super) fn received(&self) -> &[Received] {
+        &self.run.world.received
     }
 
     /// Returns the path of an alert's page.

@@ -66,8 +66,8 @@ fn one_of_takes_commas() {
         recording.fire(&[("host", host)]);
     }
     for value in ["web-1%2C+web-2", "web-1%7Cweb-2"] {
-        let preview =
-            recording.get(&format!("/silences/preview?name=host&way=one+of&value={value}"), "");
+        let preview = recording
+            .get(&format!("/silences/preview?set=0&name=host&way=one+of&value={value}"), "");
         assert_has(&preview, r#"data-count="2""#);
     }
 }

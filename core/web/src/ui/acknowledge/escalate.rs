@@ -74,7 +74,8 @@ impl Label {
         json.list([(String::new(), &self.text)].into_iter().chain(others), |json, (name, text)| {
             json.list([&name, text], |json, part| json.string(part));
         });
-        html! { bdi data-by-author=[(!self.by_author.is_empty()).then_some(json.text)] { (self.text) } }
+        let texts = (!self.by_author.is_empty()).then_some(json.text);
+        html! { bdi data-by-author=[texts] { (self.text) } }
     }
 
     /// Renders the other labels, for a browser without the script.

@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use crate::ui::{
     alerts,
     context::Context,
-    formatting::{of_total, short},
+    formatting::{and, of_total, short},
     layout::icon,
     people,
 };
@@ -22,7 +22,7 @@ const REFUSED_PAGES_SHOWN: usize = 5;
 /// A row of the table.
 struct Row<'a> {
     receiver: &'a Receiver,
-    /// The receivers that its `on_call` key selects now. The last one is the person's channel.
+    /// The receivers that its `on_call` key selects now. They include a whole contact list.
     selected: Vec<&'a Receiver>,
     /// The integrations of the receiver, and of those that it selects.
     health: Vec<(IntegrationKey, Health)>,
@@ -59,7 +59,10 @@ impl<'a> Row<'a> {
 
     fn show(&self, cx: Context<'_>, has_peers: bool) -> Markup {
         let name = &self.receiver.name;
-        let channel = self.selected.last();
+        let schedules = &cx.view.config.extensions().schedules;
+        let channels = self.selected.iter().filter(|own| schedules.target(&own.name).is_none());
+        let channels = Vec::from_iter(channels.map(|own| short(&own.name, 80)));
+        let channel = channels.first();
         let kinds = BTreeSet::from_iter(self.receiver.integrations.iter().map(|it| it.name));
         let kinds = Vec::from_iter(kinds.into_iter().chain(channel.map(|_| "on_call")));
         // The figures of a channel are in its own row.
@@ -74,10 +77,10 @@ impl<'a> Row<'a> {
             td {
                 (self.state(cx, has_peers))
                 (self.refused(cx))
-                @if let Some(channel) = channel {
+                @if channel.is_some() {
                     p.err {
                         "pages " bdi { (people::paged_by(cx, name, cx.now)) }
-                        " via " bdi { (short(&channel.name, 80)) }
+                        " via " bdi { (and(&channels)) }
                     }
                 }
             }
