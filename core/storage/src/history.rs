@@ -34,8 +34,10 @@ mod replay_input;
 mod rosters;
 pub mod script;
 mod search;
+mod silence_changes;
 mod silences;
 mod stored;
+mod timeline;
 mod write;
 
 use alloc::{format, string::String};
@@ -48,13 +50,18 @@ pub use self::{
     format::{Change, HEADER, Lifecycle, Resolution, TICK, VERSION, header},
     print::{episode_json, event_json, gaps_json, time_json},
     query::HistoryFilter,
-    read::{Event, EventKind, NotificationRecord, Record, RecordedHistory, Text},
+    read::{
+        AlertIndex, Event, EventKind, NotificationIndex, NotificationReason, NotificationRecord,
+        PerAlert, Record, RecordedHistory, SilenceIndex, Text,
+    },
     replay_input::{
         Delivery, KEEPS_MUTED_RESOLUTIONS, Outage, ReplayInput, Step, TimedStep, local_zone,
     },
     script::replay_input,
     search::{Episode, KINDS},
+    silence_changes::{SilenceChange, SilenceEvent},
     stored::{StoredHistory, WHAT_IF_MEMORY_BYTES, files_until},
+    timeline::{AuditAccess, TimelineEntry, TimelineEvent},
     write::{NotificationFields, Writer},
 };
 #[doc(hidden)]

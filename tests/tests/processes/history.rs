@@ -1,15 +1,19 @@
 //! History on both servers: recording, queries, what-if, replay and generated tests; and forecasts.
 
 mod explanations;
+mod fidelity;
 mod memory;
 mod mutations;
 mod pages;
 mod periods;
+mod predictions;
 mod recording;
 mod report;
 mod settings;
 mod sharing;
 mod shifts;
+mod silences;
+mod states;
 mod timeline;
 mod what_if;
 
@@ -22,7 +26,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_base::rng::Seed;
+use campana_base::{event::Event, rng::Seed};
 use campana_client::HttpResponse;
 use campana_config::settings::Settings;
 use campana_core::{
@@ -233,9 +237,20 @@ fn a_real_recording_is_replayed_compared_and_tested() {
     }
 }
 
-/// Collects the history files of a node in memory.
+/// Collects the history files of a node in memory, and what its logging receivers get.
 #[derive(Default)]
-struct Files(BTreeMap<String, Vec<u8>>);
+struct Files {
+    by_name: BTreeMap<String, Vec<u8>>,
+    received: Vec<Received>,
+}
+
+/// A notification that a logging receiver has got.
+struct Received {
+    at: Timestamp,
+    receiver: Arc<str>,
+    /// The number of its firing alerts.
+    firing: u64,
+}
 
 /// The URL of a receiver that fails in a recording.
 const DOWN: &str = "http://down.invalid/";
@@ -250,7 +265,7 @@ impl World for Files {
             engine::Output::Record(id, path, bytes) => {
                 let name = path.expect("history has files");
                 let name = name.rsplit('/').next().expect("there is a last part").to_owned();
-                self.0.entry(name).or_default().extend_from_slice(&bytes);
+                self.by_name.entry(name).or_default().extend_from_slice(&bytes);
                 Some(Input::Recorded(id, Ok(())))
             }
             engine::Output::Send(id, request, _)
@@ -259,6 +274,10 @@ impl World for Files {
                         && Duration::from_nanos(now.instant.as_nanos()) < OUTAGE =>
             {
                 Some(Input::Sent(id, Ok(HttpResponse { status: 500, ..HttpResponse::default() })))
+            }
+            engine::Output::Log(Event::Notification { receiver, firing, .. }) => {
+                self.received.push(Received { at: now.wall, receiver, firing });
+                None
             }
             output => successful_result(output),
         }
@@ -323,7 +342,7 @@ fn measurement_of_a_week_of_history() {
     fs::create_dir_all(&directory).expect("the directory is writable");
     fs::write(directory.with_extension("yml"), at_ease("changed.yml"))
         .expect("the directory is writable");
-    let files = &run.world.0;
+    let files = &run.world.by_name;
     let bytes: usize = files.values().map(Vec::len).sum();
     println!("{DAYS} days: {bytes} bytes in {} files in {}", files.len(), directory.display());
     for (name, bytes) in files {

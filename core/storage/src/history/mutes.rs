@@ -10,8 +10,10 @@ use alloc::{
 use campana_base::time::Timestamp;
 
 use super::{
-    EventKind, HistoryFilter, Record, RecordedHistory,
+    AlertIndex, EventKind, HistoryFilter, Record, RecordedHistory, SilenceIndex,
     detail::{Detail, MuteCause},
+    silence_changes::{SilencedFiring, Versions},
+    timeline::AuditAccess,
 };
 
 /// An alert was muted.
@@ -20,8 +22,8 @@ use super::{
 pub struct Mute {
     /// When the mute began, or when a flush found it.
     pub at: Timestamp,
-    /// The alert's index in [`RecordedHistory::alerts`].
-    pub alert: u32,
+    /// The alert.
+    pub alert: AlertIndex,
     /// What muted it.
     pub source: MuteSource,
 }
@@ -30,8 +32,8 @@ pub struct Mute {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MuteSource {
-    /// A silence, by its index in [`RecordedHistory::silences`].
-    Silence(u32),
+    /// A silence, in the version of that time.
+    Silence(SilenceIndex),
     /// Anything else.
     Other(MuteCause),
 }
@@ -76,9 +78,23 @@ impl RecordedHistory {
     /// period that were not lifted. The files must have been read with [`read`](Self::read).
     #[doc(hidden)]
     pub fn select_mutes(&self, query: &HistoryFilter) -> Vec<Mute> {
+        let versions = Versions::of(self, AuditAccess::Denied);
+        self.select_mutes_with(query, &self.silenced_firings(query, &versions))
+    }
+
+    /// As [`select_mutes`](Self::select_mutes), given the firings that silences have muted.
+    pub(super) fn select_mutes_with(
+        &self,
+        query: &HistoryFilter,
+        silenced: &[SilencedFiring],
+    ) -> Vec<Mute> {
         let period = query.since..=query.until.unwrap_or(Timestamp::MAX);
         let by_hash = self.selected_by_hash(query);
-        let mut all = self.silence_mutes(query);
+        let mut all = Vec::from_iter(silenced.iter().map(|firing| Mute {
+            at: firing.period.start,
+            alert: firing.alert,
+            source: MuteSource::Silence(firing.version),
+        }));
         let mut add = |at, cause: &MuteCause, hash: &u64| {
             let source = || MuteSource::Other(cause.clone());
             all.extend(by_hash.get(hash).map(|&alert| Mute { at, alert, source: source() }));
@@ -109,38 +125,21 @@ impl RecordedHistory {
 
     /// Returns when flushes found alerts muted, with the hashes of those alerts. On a server, the
     /// files must have been read for a fingerprint, and the mutes are those of that alert.
-    pub fn mutes(&self) -> impl Iterator<Item = (Timestamp, &MuteCause, &[u64])> {
+    fn mutes(&self) -> impl Iterator<Item = (Timestamp, &MuteCause, &[u64])> {
         self.details().filter_map(|(at, detail)| match detail {
             Detail::Muted(cause, hashes) => Some((at, cause, &**hashes)),
             _ => None,
         })
     }
 
-    /// Returns the silences that muted a firing within the period of a query.
-    fn silence_mutes(&self, query: &HistoryFilter) -> Vec<Mute> {
-        let until = query.until.unwrap_or(Timestamp::MAX);
-        // A silence that is still pending has muted nothing.
-        let until = until.min(self.spans.last().map_or(until, |file| file.last));
-        let mut all = Vec::new();
-        for (episode, recorded_at) in self.recorded_episodes(query) {
-            let ended_at = episode.ended_at.map_or(Timestamp::MAX, Timestamp::from_micros);
-            for index in episode.silences {
-                let silence = &self.silences[index as usize];
-                let at = silence.starts_at.max(recorded_at);
-                let is_in_period =
-                    at <= until && at.max(query.since) < silence.ends_at.min(ended_at);
-                let mute = Mute { at, alert: episode.alert, source: MuteSource::Silence(index) };
-                all.extend(is_in_period.then_some(mute));
-            }
-        }
-        all
-    }
-
     /// Returns the last records of the mutes from before a time, by the hashes of alerts that still
     /// fire. The end of a mute is not recorded, but a delivered notification shows it.
     fn lasting_mutes(&self, time: Timestamp) -> BTreeMap<u64, BTreeMap<&MuteCause, Timestamp>> {
         let mut lasting = BTreeMap::<u64, BTreeMap<_, _>>::new();
-        let hash_of = |alert: u32| self.alerts[alert as usize].0.nflog_hash();
+        if time <= Timestamp::EPOCH {
+            return lasting;
+        }
+        let hash_of = |alert: AlertIndex| self.labels(alert).nflog_hash();
         for (_, record) in (0..self.file_count()).flat_map(|file| self.records(file)) {
             match record {
                 Record::Detail(at, Detail::Muted(cause, hashes)) if at < time => {
@@ -148,11 +147,13 @@ impl RecordedHistory {
                         lasting.entry(*hash).or_default().insert(cause, at);
                     }
                 }
-                Record::Event(event) if event.time() < time && !lasting.is_empty() => {
-                    match event.what {
+                Record::Event(event) if event.at < time && !lasting.is_empty() => {
+                    match event.kind {
                         EventKind::Ends { alert, .. } => _ = lasting.remove(&hash_of(alert)),
-                        EventKind::Told(index) if self.told[index as usize].error.is_empty() => {
-                            let sent = &self.told[index as usize];
+                        EventKind::Notification(index)
+                            if self.notification(index).is_delivered() =>
+                        {
+                            let sent = self.notification(index);
                             let receivers = Vec::from_iter(self.receivers_of(sent));
                             let is_other = |name: &str| receivers.iter().all(|own| own != name);
                             for (alert, _) in self.notified_alerts(sent) {

@@ -17,7 +17,7 @@ use campana_model::{
     alert::{self, Entry},
     decision_log::DecisionKind,
     group::Group,
-    health::IntegrationKey,
+    health::{IntegrationKey, State},
     nflog::SkipReason,
     on_call::Duty,
     page_label::is_page,
@@ -56,7 +56,7 @@ use super::{
 const STEPS_MAX: usize = 40;
 
 /// The maximum number of receivers whose next notification the timeline shows.
-const RECEIVERS_MAX: usize = 4;
+const RECEIVERS_MAX: usize = 12;
 
 /// Renders the page of a current alert, or else of a firing in history. `path` is a fingerprint,
 /// which a slash and a time in Unix milliseconds may follow. `days` is the number of days of
@@ -154,7 +154,7 @@ fn firing_since(entry: &Entry, history: Option<&RecordedHistory>) -> Timestamp {
     let history = history.filter(|_| start < entry.alert.starts_at.at);
     let last = history.and_then(|history| history.episodes_of_one().pop());
     let open = last.filter(|(episode, _)| episode.ended_at.is_none());
-    open.map_or(start, |(episode, _)| Timestamp::from_micros(episode.starts_at))
+    open.map_or(start, |(episode, _)| episode.starts_at)
 }
 
 /// Summarizes the alert's status in a sentence.
@@ -221,9 +221,7 @@ fn status_line(
                 }
             },
         }
-        @if let Some(step) = on_call::next_page(cx, &[id]) {
-            " Next: " (on_call::step(cx, &step)) "."
-        }
+        @if let Some(next) = on_call::next_page(cx, &[id]) { " Next: " (next) "." }
     }
 }
 
@@ -246,7 +244,7 @@ fn actions(
             @if !is_over {
                 @let link = cx.link(acknowledge::PATH, &[("alert", fingerprint)]);
                 (ack.buttons(cx, &[entry], &link, runbook.is_none()))
-                (on_call::escalate_link(cx, &[id], &link))
+                (acknowledge::escalate::link(cx, &[id], &link))
                 @if let Some(page) = hand_pages::of_alert(cx, entry) {
                     (hand_pages::resolve_link(cx, page))
                 }
@@ -282,14 +280,13 @@ fn receivers<'a>(
 
 /// Says when an alert escalates to a receiver, if it will.
 fn coming_step(cx: Context<'_>, (id, entry): (AlertId, &Entry), receiver: &str) -> Option<Markup> {
-    let mut steps = cx.view.steps_to(receiver, (id, entry), cx.now).into_iter();
-    let step = steps.find(|it| it.due_at > cx.now)?;
+    let mut steps = cx.prediction.steps(id).into_iter();
+    let step = steps.find(|step| cx.view.is_step_to(step, receiver, cx.now))?;
     let condition = match cx.view.acknowledgement(entry, cx.now) {
         Some(_) => " if the alert outlasts the acknowledgement",
         None => " unless somebody acknowledges",
     };
-    let text = html! { "will be notified at " (cx.time(step.due_at)) (condition) };
-    (!cx.view.is_escalation_muted(id, entry, cx.now)).then_some(text)
+    Some(html! { "will be notified at " (cx.time(step.due_at)) (condition) })
 }
 
 fn receiver_list(
@@ -300,8 +297,11 @@ fn receiver_list(
 ) -> Markup {
     let mut lines = Vec::new();
     for (group, muted, receiver) in receivers(cx, why, id) {
-        let duty = cx.view.duty((group, receiver), why.entry, cx.now);
-        let Some(status) = notified::delivery_status(cx, (group, receiver), &[id]) else {
+        let status = notified::delivery_status(cx, (group, receiver), &[id]);
+        // Whoever has got the alert keeps the role of that time.
+        let at = status.as_ref().and_then(DeliveryStatus::notified_at).unwrap_or(cx.now);
+        let duty = cx.view.duty((group, receiver), why.entry, at);
+        let Some(status) = status else {
             if *receiver == cx.view.config.tree.route(group.route).receiver
                 && cx.view.config.discards(receiver)
             {
@@ -318,21 +318,8 @@ fn receiver_list(
         });
         let then = if next.is_some_and(|next| next.firing == 0) { "of its end" } else { "again" };
         let (class, icon, text) = match &status {
-            DeliveryStatus::Failing(since) => {
-                let health = cx.view.health.iter().find(|(slot, health)| {
-                    slot.receiver == *receiver
-                        && matches!(health.state, campana_model::health::State::Fails { .. })
-                });
-                let error = health.map_or("", |(_, health)| match &health.state {
-                    campana_model::health::State::Fails { error, .. } => error,
-                    _ => "",
-                });
-                let text = html! {
-                    b { "not notified" } ", failing for " (cx.age(*since)) ": "
-                    (short(&cx.view.config.error_for(cx.actor, error), 200)) ". "
-                    a href=(cx.link("/status", &[]) + "#receivers") { "Receiver status" }
-                };
-                ("to bad", "bad", text)
+            DeliveryStatus::Failing(_) | DeliveryStatus::Partial { .. } => {
+                ("to bad", "bad", failure(cx, (group, receiver), why.entry, status.notified_at()))
             }
             DeliveryStatus::Pending(_) if why.muting.is_muted() => {
                 ("to", "hush", html! { "not notified while the alert is suppressed" })
@@ -395,6 +382,38 @@ fn receiver_list(
     }
 }
 
+/// Says why a receiver fails. If it has got the alert all the same, names its integrations.
+fn failure(
+    cx: Context<'_>,
+    (group, receiver): (&Group, &Arc<str>),
+    entry: &Entry,
+    notified_at: Option<Timestamp>,
+) -> Markup {
+    let (mut reached, mut failing) = (Vec::new(), Vec::new());
+    for (integration, logged) in cx.view.receiver_log(&group.key, receiver) {
+        let health =
+            cx.view.health.get(&IntegrationKey { receiver: receiver.clone(), integration });
+        if logged.is_some_and(|logged| logged.fires(entry.nflog_hash)) {
+            reached.push(integration.to_string());
+        } else if let Some(State::Fails { since, error }) = health.map(|health| &health.state) {
+            failing.push((integration, *since, error));
+        }
+    }
+    html! {
+        @match notified_at {
+            Some(at) => { "notified at " (cx.time(at)) " by " (and(&reached)) ", but " },
+            None => { b { "not notified" } ", " },
+        }
+        @let count = if notified_at.is_some() { failing.len() } else { 1 };
+        @for (integration, since, error) in failing.iter().take(count) {
+            @if notified_at.is_some() { b { (integration) } " is " }
+            "failing for " (cx.age(*since)) ": "
+            (short(&cx.view.config.error_for(cx.actor, error), 200)) ". "
+        }
+        a href=(cx.link("/status", &[]) + "#receivers") { "Receiver status" }
+    }
+}
+
 /// Says why a receiver gets an alert, unless simply by its route.
 fn reasons(
     cx: Context<'_>,
@@ -433,8 +452,14 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
             _ => "notification",
         };
         // The item is for the receiver's own integrations. The person's channel has another one.
-        let owner = cx.view.config.extensions().schedules.owner(&item.receiver);
-        let who = people::name(owner.map_or(&*item.receiver, |it| it), None);
+        let schedules = &cx.view.config.extensions().schedules;
+        let owner = schedules.owner(&item.receiver);
+        let mut who = people::name(owner.unwrap_or(&item.receiver), None);
+        let is_other_channel =
+            |name: &Arc<str>| *name != item.receiver && schedules.owner(name) == owner;
+        if owner.is_some() && forecast.first.iter().any(|other| is_other_channel(&other.receiver)) {
+            who += &format!(" via {}", short(&item.receiver, 60));
+        }
         let text = match (item.failure(cx.view).is_some(), item.at <= cx.now.max(cx.view.at.wall)) {
             (true, true) => format!("{who}: the {kind} is being retried"),
             (true, false) => format!("{who}: next attempt of the {kind}"),
@@ -473,8 +498,7 @@ fn steps(
     }
     // History records a delivery only once it has finished, so add the failing ones in progress.
     for it in warnings::failing(cx) {
-        let is_failing = |status: &DeliveryStatus| matches!(status, DeliveryStatus::Failing(_));
-        if involved.iter().any(|(_, name, status)| **name == it.receiver && is_failing(status)) {
+        if involved.iter().any(|(_, name, status)| **name == it.receiver && status.is_failing()) {
             let what = format!("{} is failing", it.receiver);
             let more = format!(", retrying since {}", cx.clock(it.since));
             let at = it.since.max(since);
@@ -528,7 +552,7 @@ fn steps(
 fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) -> Vec<Step> {
     let period = Timestamp::EPOCH..Timestamp::MAX;
     let records = Records { cx, history, labels, period, clock: &|at| cx.clock(at) };
-    let mut steps = records.steps();
+    let mut steps = records.steps().events;
     steps.extend(steps.first().map(|it| records.gaps(it.at, cx.now)).unwrap_or_default());
     steps.sort_by_key(|it| it.at);
     steps.split_off(steps.len().saturating_sub(STEPS_MAX))

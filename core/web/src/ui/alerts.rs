@@ -12,7 +12,7 @@ use campana_base::{abbreviate::abbreviate, id::AlertId, time::Timestamp};
 use campana_config::access::Permission;
 use campana_integrations::data::quote_meta;
 use campana_labels::{Labels, Regex};
-use campana_model::alert::Entry;
+use campana_model::alert::{Entry, firing};
 use campana_snapshot::{AlertFilter, Scratch};
 use campana_template::subjects_of;
 use maud::{Markup, html};
@@ -30,9 +30,9 @@ use super::{
     layout::{self, Head, Tab, errors, icon, keep, labelled_icon, severity_icon},
     maintenance,
     notified::{self, ReceiverStatus},
-    on_call::{Acknowledged, escalate_link, next_page},
+    on_call::{Acknowledged, next_page},
     overview,
-    paging::{PAGE_ALERTS_MAX, Part},
+    paging::{PAGE_ALERTS_MAX, Part, still_listed},
     people,
     problems::{
         Gathered, ListQuery, Order, Problem, Rows, SEVERITIES, States, TABS, gather, headline,
@@ -72,6 +72,8 @@ pub struct Choice {
     open: String,
     /// Whether all rows are expanded.
     all_open: bool,
+    /// The IDs of the problems that the script looks for on all pages.
+    missing: String,
     page: usize,
 }
 
@@ -144,6 +146,7 @@ impl Choice {
             order,
             open: last("open").filter(|open| open != "all").unwrap_or_default(),
             all_open: last("open").is_some_and(|open| open == "all"),
+            missing: last("missing").unwrap_or_default(),
             page: last("page").and_then(|page| page.parse().ok()).unwrap_or(1),
         }
     }
@@ -294,6 +297,7 @@ pub(super) fn acknowledge_page(
     list: &Choice,
     query: &[(String, String)],
 ) -> Markup {
+    let query = &acknowledge::receiver::with_choice(cx, query);
     if list.open.is_empty() {
         return acknowledge::of_link(cx, query);
     }
@@ -513,6 +517,7 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
     let part = Part::new(choice.page, gathered.problems.len(), PAGE_GROUPS_MAX);
     gathered.sort(choice.order, part.end());
     let (first, end) = (part.start(), part.end());
+    let listed = still_listed(&choice.missing, gathered.problems.iter().map(|row| row.id(cx.view)));
     let is_single = gathered.problems.len() == 1;
     let problems = &mut gathered.problems[first..end];
     if problems.is_empty() {
@@ -525,7 +530,7 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
         (overview)
         form.pickable #chosen method="get" action=(cx.link("/silences/new", &[])) {
             (layout::no_default_button())
-            div.list #list tabindex="-1" {
+            div.list #list tabindex="-1" data-listed=[listed] {
                 @if by_rank {
                     @for (rank, class) in SEVERITIES.iter().enumerate() {
                         @if rows.iter().any(|row| row.0 == rank) {
@@ -719,7 +724,7 @@ fn controls(
     let buttons = html! {
         @if let Some(runbook) = runbook { (external_link(runbook, &html! { "Runbook" }, "btn")) }
         (Acknowledged::of(cx, &problem.alerts).buttons(cx, &alerts, &acknowledge, false))
-        (escalate_link(cx, &problem.alerts, &acknowledge))
+        (acknowledge::escalate::link(cx, &problem.alerts, &acknowledge))
         @if let Some(page) = worst.and_then(|entry| hand_pages::of_alert(cx, entry)) {
             (hand_pages::resolve_link(cx, page))
         }
@@ -791,7 +796,7 @@ fn summary(
                     }
                 }
                 (hand_pages::row_line(cx, cx.view.alerts.get(problem.lead.0), &open_pages))
-                (Acknowledged::of(cx, &problem.alerts).line(cx, holder, next.as_ref()))
+                (Acknowledged::of(cx, &problem.alerts).line(cx, holder, next))
             }
             span.tos {
                 @if problem.suppressed != (0, 0) { (suppression(cx, problem)) }
@@ -880,7 +885,7 @@ fn line(cx: Context<'_>, entry: &Entry, subject: String, is_mixed: bool) -> Mark
             @if cx.may_act_on(Permission::Silence, &[entry]) {
                 button.bare.only-script type="button" data-hush=(print) { "Silence 1h" }
             } @else { span.only-script {} }
-            span.age.soft { (cx.age(alert.starts_at.at)) }
+            span.age.soft { (cx.age(firing::start(alert))) }
         }
     }
 }

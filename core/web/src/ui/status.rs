@@ -10,6 +10,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
+use core::{cmp::Reverse, slice};
 
 use campana_base::{abbreviate::abbreviate, id::RouteId, time::Timestamp};
 use campana_gossip::MissingPeer;
@@ -18,7 +19,10 @@ use campana_labels::{
     parse::{self, ParseError},
     split_labels,
 };
-use campana_model::page_label::{PAGE_LABEL, exported, is_page};
+use campana_model::{
+    on_call::DueStep,
+    page_label::{PAGE_LABEL, exported, is_page},
+};
 use campana_snapshot::{ClusterView, Scratch};
 use campana_template::subject_of;
 use maud::{Markup, html};
@@ -30,7 +34,7 @@ use super::{
     formatting::{and, brief, long, muting_intervals, plural, short},
     heartbeats,
     layout::{self, Head, Tab, icon},
-    maintenance, on_call, people, warnings,
+    maintenance, people, warnings,
 };
 
 /// Maximum routes in the diagram of the routing tree; more would be unreadable.
@@ -179,6 +183,8 @@ enum LabelError {
     Syntax { label: String, error: ParseError },
     #[error("{} is not a valid label; use name=value", abbreviate(&_0.to_string()))]
     Operator(Matcher),
+    #[error("the label {} has two values; an alert has only one", abbreviate(_0))]
+    Repeated(String),
 }
 
 /// Parses a label set that the user typed.
@@ -190,6 +196,9 @@ fn labels(cx: Context<'_>, text: &str) -> Result<Labels, LabelError> {
             read.map_err(|error| LabelError::Syntax { label: label.into(), error })?;
         if matcher.op() != Op::Equal {
             return Err(LabelError::Operator(matcher));
+        }
+        if pairs.iter().any(|(name, value)| name == matcher.name() && value != matcher.value()) {
+            return Err(LabelError::Repeated(matcher.name().into()));
         }
         pairs.push((matcher.name().to_string(), matcher.value().to_string()));
     }
@@ -245,17 +254,20 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     let source =
         cx.view.inhibiting(labels, cx.now, &mut scratch).and_then(|id| cx.view.alerts.get(id.0));
     let mut muted: BTreeMap<&Arc<str>, Vec<String>> = BTreeMap::new();
-    let mut names: Vec<String> = Vec::new();
+    let (mut names, mut notified) = (Vec::<String>::new(), BTreeSet::new());
     for id in routes {
         let receiver = &cx.view.config.tree.route(*id).receiver;
         let by = cx.view.intervals_muting(*id, cx.now);
-        if !by.is_empty() {
-            muted.insert(receiver, by);
+        // One route that is not muted is enough.
+        if by.is_empty() {
+            notified.insert(receiver);
         }
+        muted.entry(receiver).or_default().extend(by);
         if !names.contains(&receiver.to_string()) {
             names.push(receiver.to_string());
         }
     }
+    muted.retain(|receiver, _| !notified.contains(receiver));
     let window = cx.view.config.muting_windows(labels, cx.now).next();
     let is_free = silences.is_empty() && window.is_none() && source.is_none() && muted.is_empty();
     html! {
@@ -290,26 +302,47 @@ fn notifies_nobody(cx: Context<'_>, receiver: &str, at: Timestamp) -> bool {
     senders.all(|sender| sender.integrations.is_empty())
 }
 
-/// Shows whom the receivers of a label set page now, and the steps that follow.
+/// Shows whom the receivers of a label set page first, and the steps that follow before a time
+/// interval mutes them.
 fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
-    let sources =
-        BTreeSet::from_iter(routes.iter().map(|it| &cx.view.config.tree.route(*it).receiver));
-    let named = |receiver: &Arc<str>, at| {
-        let who = people::paged_by(cx, receiver, at);
+    let routes = routes.iter().map(|id| cx.view.config.tree.route(*id));
+    let periods =
+        routes.filter_map(|route| Some((&route.receiver, cx.prediction.open_period(route)?)));
+    // Of several routes to a receiver, the one that is open first and longest counts.
+    let mut periods = Vec::from_iter(periods);
+    periods.sort_by_key(|(source, open)| (*source, open.start, Reverse(open.end)));
+    periods.dedup_by_key(|(source, _)| *source);
+    let named = |step: &DueStep| {
+        let receiver = &step.receiver;
+        let who = match step.entry {
+            Some(_) => people::of_steps(cx, slice::from_ref(step)),
+            None => people::everybody(cx, [receiver], step.due_at),
+        };
         html! {
             b { bdi { (who) } }
-            @if who != **receiver { " through " bdi { (short(receiver, 60)) } }
-            @if notifies_nobody(cx, receiver, at) { span.crit { ", which notifies nobody" } }
+            @if who != **receiver && step.entry.is_none() {
+                " through " bdi { (short(receiver, 60)) }
+            }
+            @if notifies_nobody(cx, receiver, step.due_at) {
+                span.crit { ", which notifies nobody" }
+            }
         }
     };
-    html! { @for source in sources {
-        @let steps = Vec::from_iter(on_call::configured_steps(cx, source, labels));
-        @if !steps.is_empty() || people::paged_by(cx, source, cx.now) != **source {
+    html! { @for (source, open) in periods {
+        @let steps = cx.prediction.steps_from(source, labels, open.start);
+        @let count = steps.partition_point(|step| step.due_at < open.end);
+        @if steps.len() > 1 || people::paged_by(cx, source, open.start) != **source {
             dl.facts.pages-of {
-                dt { "At once" } dd { (named(source, cx.now)) }
-                @for step in steps {
-                    dt { "After " (brief(step.after)) }
-                    dd { (named(&step.receiver, cx.now + step.after)) }
+                @for step in &steps[..count] {
+                    dt { @match step.due_at.since(open.start) {
+                        after if !after.is_zero() => { "After " (brief(after)) },
+                        _ if open.start > cx.now => { "At " (cx.time(open.start)) },
+                        _ => "At once",
+                    } }
+                    dd { (named(step)) }
+                }
+                @if count < steps.len() {
+                    dt { "At " (cx.time(open.end)) } dd { "muted, before its next step" }
                 }
             }
         }

@@ -29,7 +29,8 @@ async function create(body) {
 // Expires a silence if it is still as shown, and returns it as it was.
 async function expire(shown) {
   const old = await current(shown);
-  await json("DELETE", `/api/v2/silence/${encodeURIComponent(old.id)}`);
+  const expiry = json("DELETE", `/api/v2/silence/${encodeURIComponent(old.id)}`);
+  await confirmed(expiry, old.id, (stored) => stored.status.state === "expired");
   return old;
 }
 
@@ -37,6 +38,7 @@ async function expire(shown) {
 async function each(items, act) {
   const done = [];
   const failed = new Map();
+  const unconfirmedFor = new Set();
   let review;
   for (const item of items) {
     try {
@@ -45,13 +47,16 @@ async function each(items, act) {
       const kind = act === unacknowledge ? "acknowledgement" : "silence";
       const why = error.status === 404 ? `The ${kind} no longer exists` : error.message;
       review ??= error.review;
-      failed.set(why, (failed.get(why) ?? 0) + 1);
+      const text = error.isUnconfirmed ? `${why}. The change may have been made: check the page` : why;
+      if (error.isUnconfirmed) unconfirmedFor.add(text);
+      failed.set(text, (failed.get(text) ?? 0) + 1);
     }
   }
-  const many = items.length > 1;
-  const text = [...failed]
-    .map(([why, count]) => `${many ? `${count} of ${items.length} failed. ` : "Action failed. "}${why}.`)
-    .join(" ");
+  const lead = (why, count) => {
+    const part = items.length > 1 ? `${count} of ${items.length}` : "Action";
+    return `${part} ${unconfirmedFor.has(why) ? "got no response" : "failed"}`;
+  };
+  const text = [...failed].map(([why, count]) => `${lead(why, count)}. ${why}.`).join(" ");
   return { done, text, review };
 }
 
@@ -193,10 +198,15 @@ async function take(button, word) {
 
 // Ends the acknowledgements of a problem or of an alert's page, unless it has others by now.
 async function leave(button, ids) {
-  const question = "The acknowledgement also covers other alerts. Remove it for all of them?";
-  if ("others" in button.dataset && !(await ask(question, "Unacknowledge all"))) return;
+  const load = () => page(button.dataset.link, "#main");
+  const pagedBy = (read) => one("[data-pages]", read)?.dataset.pages;
+  if ("others" in button.dataset) {
+    const who = pagedBy(await load());
+    const question = "The acknowledgement also covers other alerts. Remove it for all of them?";
+    if (!(await ask(question, who ? `Unacknowledge all and page ${who}` : "Unacknowledge all"))) return;
+  }
   const shown = new Set(ids.split(" "));
-  const read = await page(button.dataset.link, "#main");
+  const read = await load();
   const active = acknowledgementsOf(read);
   const isSeen = active.every((id) => shown.has(id));
   const { done, text } = await each(isSeen ? active : [], unacknowledge);
@@ -205,7 +215,7 @@ async function leave(button, ids) {
   if (!active.length) return notice("The acknowledgement had already ended, or the alerts have changed.");
   if (done.length) changedAt = performance.now();
   const removed = done.length > 1 ? `${done.length} acknowledgements removed.` : "Acknowledgement removed.";
-  notice(text || removed + stillOpen(read));
+  notice(text || removed + (pagedBy(read) ? ` Paging ${pagedBy(read)}.` : "") + stillOpen(read));
 }
 
 const silencesOf = (button, word) =>
@@ -218,7 +228,8 @@ async function save({ id, matcherSets, ...rest }) {
   const saved = [];
   // The original is replaced last, so that no alert is unmuted in between.
   for (const [i, matchers] of [...(matcherSets ?? [rest.matchers]).entries()].reverse()) {
-    const { silenceID } = await json("POST", "/api/v2/silences", { ...rest, matchers, id: i ? undefined : id });
+    const post = json("POST", "/api/v2/silences", { ...rest, matchers, id: i ? undefined : id });
+    const { silenceID } = await (i || !id ? post : confirmed(post, id, (stored) => stored.endsAt === rest.endsAt));
     saved.push({ id: silenceID, endsAt: rest.endsAt, comment: rest.comment });
   }
   return saved;
