@@ -8,6 +8,7 @@ mod escalator;
 pub mod evidence;
 pub mod false_alarms;
 pub mod hand_pages;
+pub mod heartbeat_failures;
 mod heartbeats;
 pub mod hold;
 mod replacements;
@@ -18,7 +19,10 @@ mod unattended;
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-pub use self::escalator::{Selection, escalates, select};
+pub use self::{
+    escalator::{Selection, escalates, select},
+    heartbeats::run_rules,
+};
 
 use campana_base::{
     id::{AlertId, GroupId},
@@ -41,6 +45,7 @@ use campana_storage::history::detail::Detail;
 use self::{
     escalator::{Escalator, Occasion},
     hand_pages::{copies, monitor::PageMonitor, responders},
+    heartbeat_failures::OpenFailure,
     heartbeats::{BeatSource, HeartbeatMonitor},
 };
 use crate::{context::Context, pipeline::Flush, state::StateRef};
@@ -131,7 +136,7 @@ impl OnCall {
         let expiry = expiry.map(|at| Deadline { at, reason: Reason::Group });
         let pages = self.pages_due_at(now).map(|at| at.max(self.pages_wait_until));
         let pages = pages.map(|at| Deadline { at, reason: Reason::Group });
-        earliest_of([self.escalator.deadline(), self.heartbeats.deadline(), expiry, pages])
+        earliest_of([self.escalator.deadline(), self.heartbeats.deadline(now), expiry, pages])
     }
 
     /// Removes the state that no longer has an effect.
@@ -174,7 +179,11 @@ impl OnCall {
         match id {
             Id::Heartbeat(..) => {
                 let wins = records.is_later(now.wall, id, &record);
-                self.heartbeats.on_peer_record(now, id, &record, wins);
+                self.heartbeats.on_peer_record(state, id, &record, wins);
+            }
+            Id::Expectation(name, hash) => {
+                let heartbeat = Id::Heartbeat(name.clone(), *hash);
+                self.heartbeats.on_peer_expectation(state, &heartbeat, &record);
             }
             Id::Sender(name, _) => self.heartbeats.on_peer_sender(state, name),
             _ => {}
@@ -282,6 +291,7 @@ impl OnCall {
     ) -> Vec<Selection<'c>> {
         if !cx.records.is_empty() {
             let state = &cx.state;
+            self.heartbeats.on_flush(state, group, flush);
             // A time interval that mutes the whole flush keeps the closing alerts in their group,
             // but their firings have ended all the same.
             let kept: &[AlertId] = if flush.alerts.is_empty() { &flush.closing } else { &[] };
@@ -440,6 +450,19 @@ impl OnCall {
         self.heartbeats.on_report(state, records, judgement, posts)
     }
 
+    /// Clears `failures` of the heartbeat with a name, without a beat. Returns the alerts to post.
+    pub fn clear_failures(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        name: &str,
+        failures: &[OpenFailure],
+    ) -> AlertBatch {
+        let mut posts = AlertBatch::new();
+        self.heartbeats.clear_failures(state, records, name, failures, &mut posts);
+        posts
+    }
+
     /// Handles up to `count` timers of heartbeats. Returns the alerts to post, or `None` if no
     /// timer is due. A new alert waits until the cluster `is_settled`.
     pub fn check_heartbeats(
@@ -449,9 +472,8 @@ impl OnCall {
         is_settled: bool,
         count: usize,
     ) -> Option<AlertBatch> {
-        let is_due =
-            self.heartbeats.deadline().is_some_and(|deadline| deadline.at <= state.now.instant);
-        is_due.then(|| self.heartbeats.due(state, records, is_settled, count))
+        self.has_due_heartbeats(state.now)
+            .then(|| self.heartbeats.due(state, records, is_settled, count))
     }
 
     /// Notes the alert of a heartbeat that a peer's beat is about to resolve, as a false alarm.
@@ -460,9 +482,17 @@ impl OnCall {
     }
 
     /// Takes the false alarms, unless timers of heartbeats have yet to resolve them.
-    pub fn take_false_alarms(&mut self, now: Instant) -> Vec<u64> {
-        let is_due = self.heartbeats.deadline().is_some_and(|deadline| deadline.at <= now);
-        if is_due { Vec::new() } else { core::mem::take(&mut self.false_alarms) }
+    pub fn take_false_alarms(&mut self, now: Now) -> Vec<u64> {
+        if self.has_due_heartbeats(now) {
+            Vec::new()
+        } else {
+            core::mem::take(&mut self.false_alarms)
+        }
+    }
+
+    #[inline]
+    fn has_due_heartbeats(&self, now: Now) -> bool {
+        self.heartbeats.deadline(now).is_some_and(|deadline| deadline.at <= now.instant)
     }
 
     /// Returns the status of each configured heartbeat, shared with the caller rather than copied.

@@ -34,6 +34,8 @@ pub struct Data<'a> {
     pub group_key: &'a str,
     /// In a summary of old pages, when its alerts fired.
     pub(crate) past_period: Option<&'a str>,
+    /// Whether templates get the alerts of heartbeats without the output of their jobs.
+    pub(crate) omits_job_output: bool,
 }
 
 /// How many alerts a notification lists.
@@ -99,6 +101,7 @@ impl<'a> Data<'a> {
             external_url: &notification.external_url,
             group_key: &notification.group_key,
             past_period: None,
+            omits_job_output: false,
             alerts,
         }
     }

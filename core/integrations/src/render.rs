@@ -30,6 +30,7 @@ use campana_client::{
     outcome::fail,
     schema::{Any, NotFinite, retype},
 };
+use campana_labels::{Labels, job_output::without_output};
 use campana_template::{Env, ExecError, Kv, Set, Text, Time, Value};
 use serde_json::Value as Json;
 
@@ -202,6 +203,12 @@ impl<'a> Render<'a> {
     pub(super) fn constrained(mut self, rules: &'static [Rule]) -> Self {
         self.rules = rules;
         self
+    }
+
+    /// Hides the output of jobs from the templates that are rendered from now on.
+    pub(super) fn omit_job_output(&mut self) {
+        self.data.omits_job_output = true;
+        self.value.take();
     }
 
     /// Renders a human-readable field. If its template fails, returns the fallback message.
@@ -597,13 +604,20 @@ fn render_json(
 pub fn template_data(data: &Data<'_>) -> campana_template::Data {
     let statuses = [false, true].map(|resolved| Text::from(status(resolved)));
     let none = campana_template::Alert::default();
+    let reduce = |labels: &Labels, annotations: &Labels| {
+        data.omits_job_output.then(|| without_output(labels, annotations)).flatten()
+    };
     let mut alerts: Vec<Arc<campana_template::Alert>> = Vec::with_capacity(data.alerts.len());
     for NotificationAlert { alert, fingerprint, resolved, .. } in &data.alerts {
         let previous = alerts.last().map_or(&none, Arc::as_ref);
+        let reduced = reduce(&alert.labels, &alert.annotations);
         alerts.push(Arc::new(campana_template::Alert {
             status: statuses[usize::from(*resolved)].clone(),
             labels: Kv::of_labels(&alert.labels, &previous.labels),
-            annotations: Kv::of_labels(&alert.annotations, &previous.annotations),
+            annotations: Kv::of_labels(
+                reduced.as_ref().unwrap_or(&alert.annotations),
+                &previous.annotations,
+            ),
             starts_at: Time::from(alert.starts_at),
             ends_at: Time::from(alert.ends_at),
             generator_url: alert.generator_url.clone(),
@@ -611,13 +625,17 @@ pub fn template_data(data: &Data<'_>) -> campana_template::Data {
         }));
     }
     let last = alerts.last().map_or(&none, Arc::as_ref);
+    let reduced = reduce(&data.common_labels, &data.common_annotations);
     campana_template::Data {
         receiver: data.receiver.as_str().into(),
         status: statuses[usize::from(!data.firing)].clone(),
         notification_reason: data.reason.as_str().into(),
         group_labels: Kv::of_labels(data.group_labels, &last.labels),
         common_labels: Kv::of_labels(&data.common_labels, &last.labels),
-        common_annotations: Kv::of_labels(&data.common_annotations, &last.annotations),
+        common_annotations: Kv::of_labels(
+            reduced.as_ref().unwrap_or(&data.common_annotations),
+            &last.annotations,
+        ),
         route_labels: Kv::of_labels(data.route_labels, &Kv::default()),
         external_url: data.external_url.into(),
         alerts: Some(alerts.into()),

@@ -55,6 +55,7 @@ const SHORT_MESSAGE_BYTES_MAX: usize = 1600;
 const SUBJECT_MAX: usize = 99;
 const SEVERAL_TARGETS: &str = "SNS accepts one destination; only the first non-empty one of \
                                topic_arn, target_arn and phone_number is notified";
+const DEFAULT_MESSAGE: &str = r#"{{ template "sns.default.message" . }}"#;
 /// The type of all attributes.
 const STRING: &str = "String";
 
@@ -80,7 +81,7 @@ schema! {
         pub subject: String = r#"{{ template "sns.default.subject" . }}"#.to_string()
             => templated(),
         /// Message body.
-        pub message: String = r#"{{ template "sns.default.message" . }}"#.to_string()
+        pub message: String = DEFAULT_MESSAGE.to_string()
             => templated(),
         /// SNS message attributes. Their names are templates too.
         pub attributes: BTreeMap<String, String> => templated(),
@@ -172,6 +173,10 @@ impl SnsConfig {
         let mut put = |key: &str, text: String| drop(form.insert(key.to_string(), text));
         let (key, target) = self.target(render);
         let max = if key == "PhoneNumber" { SHORT_MESSAGE_BYTES_MAX } else { MESSAGE_BYTES_MAX };
+        // That template lists all annotations, and an SMS is neither private nor long.
+        if key == "PhoneNumber" && self.message == DEFAULT_MESSAGE {
+            render.omit_job_output();
+        }
         let lines = FieldFormat::lines(Markup::Plain, max);
         let mut text = render.message("message", &self.message, &lines);
         let mut attributes = self.attributes(render);

@@ -9,6 +9,7 @@ extern crate alloc;
 pub mod alert;
 mod find;
 pub mod index;
+pub mod job_output;
 mod lookalike;
 pub mod matcher;
 #[doc(hidden)]

@@ -16,12 +16,11 @@ use alloc::{sync::Arc, vec::Vec};
 
 use campana_labels::{Labels, Matcher, Matchers};
 
+pub use campana_labels::job_output::HEARTBEAT_ALERT;
+
 use crate::page_label::is_page;
 
-/// The name of the alerts of all heartbeats.
-pub const HEARTBEAT_ALERT: &str = "HeartbeatMissing";
-
-/// The label of those alerts with the heartbeat's name.
+/// The label of the alerts of heartbeats with the heartbeat's name.
 pub const HEARTBEAT_LABEL: &str = "heartbeat";
 
 /// One inhibition rule: while a source fires, targets with equal labels are muted.

@@ -26,7 +26,7 @@ use campana_base::time::{
 };
 
 /// One calendar rule. A field that is `None` does not restrict.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Spec {
     /// Times of day.
     pub times: Option<Vec<TimeRange>>,

@@ -31,6 +31,13 @@ pub enum Request {
         /// The labels that select among the label sets of `expect`.
         labels: Labels,
     },
+    /// Clears the reported failures of a heartbeat, without a beat.
+    ClearFailures {
+        /// The name of the heartbeat.
+        name: Arc<str>,
+        /// The labels of one sender; empty for all failures.
+        sender: Labels,
+    },
     /// Puts a person on call for a period.
     CreateOverride(Box<OverrideDraft>),
     /// Pages a receiver with a text.
@@ -106,6 +113,8 @@ pub enum Response {
     DryRun(String),
     /// The new manual escalation.
     Escalated(Box<Escalated>),
+    /// The number of alerts whose failures were cleared.
+    FailuresCleared(usize),
     /// The ID of the new override.
     OverrideCreated(Arc<str>),
     /// The override has ended.

@@ -17,8 +17,8 @@ use campana_config::{
     Config,
     access::{Actor, Permission, RefusalLimit, ScopeError},
 };
-use campana_dispatch::state::State;
-use campana_labels::{Matchers, quote::quote};
+use campana_dispatch::{on_call::heartbeat_failures, state::State};
+use campana_labels::{Labels, Matchers, quote::quote};
 use campana_model::{
     alert::Entry,
     nflog::hashes::{has, sorted},
@@ -35,6 +35,7 @@ use campana_snapshot::{
 use campana_storage::history::audit::{ACKNOWLEDGE, AuditRecord, Outcome, describe};
 
 pub(super) const EXPIRE_ACKNOWLEDGEMENT: &str = "acknowledgement.expire";
+const CLEAR_FAILURES: &str = "heartbeat.clear";
 const ESCALATE: &str = "escalation.create";
 pub(super) const OVERRIDE: &str = "override.create";
 pub(super) const END_OVERRIDE: &str = "override.end";
@@ -105,6 +106,27 @@ impl Answerer<'_> {
             _ if paged.is_empty() => Err(error),
             Some(other) => {
                 Err(ScopeError::NotPaged { subject, alert: other.alert.labels.to_string() })
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that the actor may acknowledge each of some alerts, even one that is not raised yet.
+    fn check_each<'l>(
+        self,
+        mut alerts: impl Iterator<Item = &'l Labels>,
+    ) -> Result<(), ScopeError> {
+        let everything = self.actor.check_scope(Permission::Acknowledge, "the request", &[]);
+        let Err(ScopeError::Outside { .. }) = everything else { return everything };
+        let stored = self.state.alerts();
+        let is_open = |labels: &Labels| {
+            let id = stored.find(labels.fingerprint(), labels.as_bytes());
+            self.actor.scopes(Permission::Acknowledge).any(|scope| scope.contains(labels))
+                || id.and_then(|id| stored.get(id)).is_some_and(|entry| self.was_paged(entry))
+        };
+        match alerts.find(|labels| !is_open(labels)) {
+            Some(labels) => {
+                Err(ScopeError::NotPaged { subject: "the request", alert: labels.to_string() })
             }
             None => Ok(()),
         }
@@ -202,6 +224,13 @@ impl Auditor {
                 let object = describe(id, stored.map_or(&[], |stored| &stored.matcher_sets));
                 let checked = stored.map_or(Ok(()), |stored| self.check_expiry(answerer, stored));
                 self.attempt(now, actor.audit(EXPIRE_ACKNOWLEDGEMENT, &object), checked)?;
+            }
+            Request::ClearFailures { name, sender } => {
+                let heartbeats = &state.config().extensions().heartbeats;
+                let failures = heartbeat_failures::select(heartbeats, on_call, name, sender);
+                let alerts = failures.iter().flatten().map(|failure| &failure.alert_labels);
+                let record = actor.audit(CLEAR_FAILURES, &describe_failures(name, sender));
+                self.attempt(now, record, answerer.check_each(alerts))?;
             }
             Request::CreatePage(draft) => {
                 let mut record = actor.audit(PAGE, &describe_page("", &draft.receiver));
@@ -405,6 +434,14 @@ impl Auditor {
         });
     }
 
+    /// Records that failures of a heartbeat were cleared, if a request with an actor has caused it.
+    pub(super) fn on_failures_cleared(&mut self, name: &str, sender: &Labels) {
+        self.record(CLEAR_FAILURES, || ChangedObject {
+            description: describe_failures(name, sender),
+            ends_at: None,
+        });
+    }
+
     /// Records a change of an override, if a request with an actor has caused it.
     pub(super) fn on_override_changed(&mut self, action: &str, changed: &Override) {
         let Override { id, schedule, person, starts_at, ends_at, .. } = changed;
@@ -537,6 +574,10 @@ fn check_raw_fields(
 fn describe_escalation(id: &str, sets: &[Matchers], receiver: Option<&str>) -> String {
     let to = receiver.map(|receiver| format!(" to {}", quote(receiver)));
     describe(id, sets) + &to.unwrap_or_default()
+}
+
+fn describe_failures(name: &str, sender: &Labels) -> String {
+    if sender.is_empty() { name.into() } else { format!("{name} {sender}") }
 }
 
 fn describe_page(id: &str, receiver: &str) -> String {

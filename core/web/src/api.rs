@@ -31,6 +31,7 @@ mod hand_page_form;
 mod hand_pages;
 mod head;
 pub(crate) mod health;
+mod heartbeat_failures;
 mod heartbeats;
 pub(crate) mod history;
 pub(crate) mod json;
@@ -276,6 +277,7 @@ impl Site {
             },
             Endpoint::AcknowledgeForm
             | Endpoint::AskWhatIf
+            | Endpoint::ClearFailuresForm
             | Endpoint::HandPageForm
             | Endpoint::OverrideForm => {
                 Routed { action: self.submit(head, body, target, actor), events: Vec::new() }
@@ -383,6 +385,7 @@ impl Site {
                         | Endpoint::AskWhatIf
                         | Endpoint::V2(Operation::Beat | Operation::TestReceiver)
                         | Endpoint::AcknowledgeForm
+                        | Endpoint::ClearFailuresForm
                         | Endpoint::HandPageForm
                         | Endpoint::OverrideForm
                 ) && self.origins.is_foreign(head) =>
@@ -476,6 +479,10 @@ impl Site {
             Operation::Beat => {
                 let report = heartbeats::report(head, &target.id, body).into();
                 return Ok(Next::Request(None, request::Request::ReportJob(report)));
+            }
+            Operation::ClearFailures => {
+                let request = heartbeat_failures::request(&target.id, query);
+                return Ok(Next::Request(None, request.map_err(|why| params::invalid(&why))?));
             }
             Operation::Schedules => QueryKind::Schedules(ScheduleQuery::timelines(&params)?),
             Operation::Calendar => QueryKind::Schedules(ScheduleQuery::Calendar {

@@ -38,6 +38,7 @@ pub const CONFIG_ALIAS_NODES_MAX: usize = 250_000;
 pub fn load(text: &str) -> Result<Option<Node>, Problem> {
     let text = scan::prepare(text)?;
     let mut builder = Builder {
+        text: &text,
         parser: Parser::new_from_str(&text),
         anchors: BTreeMap::new(),
         open: BTreeSet::new(),
@@ -65,6 +66,7 @@ pub fn load(text: &str) -> Result<Option<Node>, Problem> {
 type Built = (Node, usize);
 
 struct Builder<'a> {
+    text: &'a str,
     parser: Parser<'a, StrInput<'a>>,
     /// Finished anchored nodes, with their height and size.
     anchors: BTreeMap<usize, (Node, usize, usize)>,
@@ -82,7 +84,7 @@ impl<'a> Builder<'a> {
     fn next(&mut self) -> Result<(Event<'a>, Span), Problem> {
         match self.parser.next_event() {
             Some(Ok(pair)) => Ok(pair),
-            Some(Err(error)) => Err(scan_problem(&error)),
+            Some(Err(error)) => Err(scan_problem(&error, self.text)),
             None => Ok((Event::stream_end(), Span::default())),
         }
     }
@@ -256,7 +258,15 @@ fn problem(span: Span, text: &str) -> Problem {
     Problem::syntax(line, column, text)
 }
 
-fn scan_problem(error: &ScanError) -> Problem {
+fn scan_problem(error: &ScanError, text: &str) -> Problem {
     let (line, column) = location(error.marker().line(), error.marker().col());
-    Problem::syntax(line, column, error.kind())
+    let rest = error.marker().byte_offset().and_then(|offset| text.get(offset..));
+    // These begin a cron expression, but YAML reads an alias or a reserved character.
+    match rest.and_then(|rest| rest.chars().next()) {
+        Some(first @ ('*' | '@')) => {
+            let advice = format!("a text that begins with {first} needs quotes around it");
+            Problem::syntax(line, column, format_args!("{}; {advice}", error.kind()))
+        }
+        _ => Problem::syntax(line, column, error.kind()),
+    }
 }

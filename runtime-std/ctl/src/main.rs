@@ -14,6 +14,7 @@ mod demo;
 mod escalate;
 mod filters;
 mod format;
+mod heartbeat;
 mod help;
 mod history;
 mod import;
@@ -121,6 +122,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["page", "add"] => page::add(session),
         ["page", "query"] => page::query(session),
         ["page", "resolve"] => page::resolve(session),
+        ["heartbeat", "clear"] => heartbeat::clear(session),
         ["schedule", "show"] => schedule::show(session),
         ["schedule", "override"] => schedule::add_override(session),
         ["schedule", "overrides"] => schedule::overrides(session),

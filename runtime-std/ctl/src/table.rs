@@ -369,6 +369,19 @@ const PAGE: Command = Command {
     ..Command::new("page", "Page a receiver by hand, and show or resolve pages.")
 };
 
+const HEARTBEAT: Command = Command {
+    commands: &[Command {
+        more: "This is not a beat, so a job that is late stays missing.",
+        examples: &[
+            ("heartbeat clear backup instance=db1", "forget a host that is gone"),
+            ("heartbeat clear backup", "clear the failures of all senders"),
+        ],
+        values: values("words", "The heartbeat, and then the labels of one sender as LABEL=VALUE."),
+        ..Command::new("clear", "Clear the reported failures of a heartbeat.")
+    }],
+    ..Command::new("heartbeat", "Clear the reported failures of heartbeats.")
+};
+
 const SCHEDULE: Command = Command {
     commands: &[
         Command {
@@ -950,6 +963,7 @@ pub(crate) const PROGRAM: Command = Command {
         SILENCE,
         ACK,
         PAGE,
+        HEARTBEAT,
         SCHEDULE,
         Command {
             more: "Errors are reported with line and column, and the exit status is 1 if there \

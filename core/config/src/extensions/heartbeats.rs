@@ -4,7 +4,7 @@ use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use campana_client::schema::{Context, keys, read_duration};
-use campana_labels::{Labels, Matcher, Matchers, Op};
+use campana_labels::{Labels, Matcher, Matchers, Op, job_output::OUTPUT_ANNOTATION};
 use campana_model::{
     interval::{Location, parse_location},
     on_call::{
@@ -45,7 +45,8 @@ keys! {
         /// Longest time between two beats. Cannot be 0. `matchers` need it or `schedule`. Without
         /// either, only a reported failure raises the alert.
         Timeout = "timeout": "duration" => or_derived("none"),
-        /// When the job runs, as five cron fields such as `30 2 * * 1-5`. Replaces `timeout`.
+        /// When the job runs, as five cron fields such as `'30 2 * * 1-5'`, or a shorthand such as
+        /// `'@daily'`. Replaces `timeout`.
         Schedule = "schedule": "string",
         /// IANA time zone of `schedule`, such as `Europe/Berlin`.
         Location = "location": "string" => or_derived("UTC"),
@@ -62,6 +63,9 @@ keys! {
         /// Case-sensitive strings that make a request a failure if its body or query has one, also
         /// beside a `success_text`. None can be empty.
         FailureText = "failure_text": ["string"],
+        /// Whether the alert of a failure has the last 1,000 characters of the report's body, as
+        /// the annotation `output`. Everybody who gets or reads the alert sees them.
+        IncludeOutput = "include_output": "boolean" => or(false),
     }
 }
 
@@ -96,10 +100,9 @@ impl Timing {
             self.location.unwrap_or_else(|| parse_location("UTC").expect("UTC is a time zone"));
         match JobSchedule::new(&expression, location, self.grace.unwrap_or(GRACE_DEFAULT)) {
             Ok(schedule) => Ok(Period::Schedule(schedule.into())),
-            Err(error) => Err(at.fail(format!(
-                "invalid schedule {expression:?} in heartbeat {name:?}: {error}; write minute, \
-                 hour, day, month and weekday, for example '30 2 * * 1-5'"
-            ))),
+            Err(error) => Err(
+                at.fail(format!("invalid schedule {expression:?} in heartbeat {name:?}: {error}"))
+            ),
         }
     }
 }
@@ -114,7 +117,7 @@ fn add_entry(
     let (mut name, mut labels, mut annotations) = (None, Labels::empty(), Labels::empty());
     let mut timing = Timing::default();
     let (mut matchers, mut sets) = (Vec::new(), Vec::new());
-    let mut texts = ResultTexts::default();
+    let (mut texts, mut includes_output) = (ResultTexts::default(), false);
     let before = at.complaints();
     at.section(|key: HeartbeatKey, at| {
         match key {
@@ -124,6 +127,7 @@ fn add_entry(
             HeartbeatKey::Labels => labels = read_labels(&at, context)?,
             HeartbeatKey::SuccessText => texts.success = read_texts(&at, key.as_str())?,
             HeartbeatKey::FailureText => texts.failure = read_texts(&at, key.as_str())?,
+            HeartbeatKey::IncludeOutput => includes_output = at.boolean().unwrap_or_default(),
             HeartbeatKey::Annotations => annotations = read_annotations(&at, context)?,
             HeartbeatKey::Timeout => timing.timeout = read_wait(&at, key.as_str())?,
             HeartbeatKey::Schedule => timing.schedule = Some(at.text().unwrap_or_default().into()),
@@ -148,6 +152,12 @@ fn add_entry(
              report without that text notifies nobody; add one of them"
         );
         context.fail_check(at, text);
+    }
+    if includes_output && annotations.get(OUTPUT_ANNOTATION).is_some() {
+        return Err(at.fail(format!(
+            "include_output sets the annotation {OUTPUT_ANNOTATION:?} in heartbeat {name:?}; give \
+             yours another name"
+        )));
     }
     if sets.is_empty() {
         sets.push(Labels::empty());
@@ -176,6 +186,7 @@ fn add_entry(
             alert_labels,
             annotations: annotations.clone(),
             texts: texts.clone(),
+            includes_output,
         };
         all.push((heartbeat, condition));
     }

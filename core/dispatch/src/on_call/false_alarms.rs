@@ -8,6 +8,7 @@ use campana_model::{
     },
 };
 
+use super::heartbeats::run_rules;
 use crate::context::Context;
 
 /// Returns the alert that a record from a peer's full state refutes: the peer has got a beat during
@@ -31,7 +32,7 @@ pub fn refuted<'a>(cx: &'a Context<'_>, id: &Id, theirs: &Record) -> Option<&'a 
     // A job's later beat has replaced the record that would show a reported failure.
     let may_have_failed = entry.alert.is_resolved(now) && heartbeat.matchers.is_empty();
     let gap_end = entry.alert.ends_at.at.min(now);
-    let covers_gap =
-        beat + POST_SPREAD < gap_end && gap_end < heartbeat.period.deadline_after(beat);
+    let covers_gap = beat + POST_SPREAD < gap_end
+        && gap_end < run_rules(cx.state.config, heartbeat).deadline_after(beat);
     (covers_gap && !may_have_failed).then_some(entry)
 }

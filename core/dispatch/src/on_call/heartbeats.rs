@@ -5,22 +5,30 @@
 //! Every member raises the alert itself, with labels and a start that follow from the record, so
 //! the cluster deduplicates it like an alert that Prometheus sends to all members.
 
+mod clock;
+mod expectations;
 mod senders;
+mod unflushed;
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
-use core::time::Duration;
+use core::{ops::Range, time::Duration};
 
 use campana_base::{
-    time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
+    id::GroupId,
+    time::{Deadline, Instant, Now, Reason, Stamp, Timestamp, earliest_of},
     timer::Timers,
 };
+use campana_config::Config;
 use campana_labels::Labels;
 use campana_model::{
-    alert::{Alert, AlertBatch, AlertTimes, Store},
+    alert::{AlertBatch, AlertTimes, AtStop, Entry, Store},
     nflog::notified::CLOCK_SKEW_MAX,
     on_call::{
-        Heartbeat, HeartbeatStatus, Heartbeats, OnCallStore,
-        heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, Judgement, NAME_LABEL, Sign},
+        Heartbeat, HeartbeatStatus, Heartbeats, OnCallStore, Period,
+        heartbeat::{
+            ALERT_NAME, HEARTBEAT_GAP_DIVISOR, Judgement, NAME_LABEL, OwnExpectation, RunRules,
+            Sign,
+        },
         job_result::{Failure, Outcome},
         record::{Id, ON_CALL_RETENTION, Record},
     },
@@ -28,7 +36,9 @@ use campana_model::{
 };
 use campana_storage::history::detail::Detail;
 
-use crate::state::StateRef;
+use self::{clock::ClockWatch, expectations::expectation_in, unflushed::Unflushed};
+use super::heartbeat_failures::OpenFailure;
+use crate::{pipeline::Flush, state::StateRef};
 
 /// How long before its expiry a record is renewed, which is also how long after it was written.
 const RENEWAL_MARGIN: Duration = Duration::from_secs(ON_CALL_RETENTION.as_secs() / 2);
@@ -61,6 +71,11 @@ pub(super) struct HeartbeatMonitor {
     by_key: BTreeMap<Id, usize>,
     timers: Timers<usize>,
     orphans: Option<Orphans>,
+    unflushed: Unflushed,
+    /// `None` if no heartbeat has a schedule.
+    clock: Option<ClockWatch>,
+    /// Whether this member had the state of its peers at the last timer.
+    is_settled: bool,
     is_disabled: bool,
     /// The long gaps between beats that history has not taken yet.
     gaps: Vec<Detail>,
@@ -87,6 +102,10 @@ struct Schedule {
     was_paused: bool,
     /// When the alerts of the unlisted senders are next checked and renewed, if there are any.
     senders_at: Option<Instant>,
+    /// When the record of the expectation is next checked and renewed.
+    expectation_at: Instant,
+    /// Whether this member has loaded other settings than that record has.
+    is_edited: bool,
 }
 
 /// How a beat arrived.
@@ -98,6 +117,12 @@ pub(super) enum BeatSource {
     Request,
     /// As such a request that reports a failure, which raises the alert at once.
     Failure(Failure),
+}
+
+/// Returns the settings that decide which beats of a heartbeat are due.
+pub fn run_rules<'a>(config: &'a Config, heartbeat: &'a Heartbeat) -> RunRules<'a> {
+    let windows = &config.extensions().maintenance_windows;
+    RunRules { heartbeat, windows, intervals: &config.intervals }
 }
 
 fn grace_end(heartbeat: &Heartbeat, now: Timestamp) -> Timestamp {
@@ -113,28 +138,32 @@ fn gap(status: &HeartbeatStatus, beat: Timestamp) -> Option<Detail> {
     is_long.then(|| Detail::BeatGap(heartbeat.id().encode(), from, beat))
 }
 
-fn firing<'a>(alerts: &'a Store, labels: &Labels, now: Timestamp) -> Option<&'a Alert> {
+fn firing<'a>(alerts: &'a Store, labels: &Labels, now: Timestamp) -> Option<&'a Entry> {
     let entry = alerts.get(alerts.find(labels.fingerprint(), labels.as_bytes())?)?;
-    Some(&entry.alert).filter(|alert| !alert.is_resolved(now))
+    Some(entry).filter(|entry| !entry.alert.is_resolved(now))
 }
 
-fn raise(
-    labels: &Labels,
-    annotations: &Labels,
-    start: Timestamp,
-    now: Timestamp,
-    posts: &mut AlertBatch,
-) {
-    let times =
-        (Some(Stamp::utc(start.min(now))), Some(Stamp::utc(now + HEARTBEAT_ALERT_VALIDITY)));
+fn raise(labels: &Labels, annotations: &Labels, period: Range<Timestamp>, posts: &mut AlertBatch) {
+    let times = (Some(Stamp::utc(period.start)), Some(Stamp::utc(period.end)));
     posts.push_labels(labels, annotations, "", times);
 }
 
+/// Returns the start and the end of an alert that is raised or renewed `now`.
+fn validity(start: Timestamp, now: Timestamp) -> Range<Timestamp> {
+    start.min(now)..now + HEARTBEAT_ALERT_VALIDITY
+}
+
 fn resolve(alerts: &Store, labels: &Labels, now: Timestamp, posts: &mut AlertBatch) {
-    if let Some(alert) = firing(alerts, labels, now) {
+    if let Some(Entry { alert, .. }) = firing(alerts, labels, now) {
         let times = (Some(Stamp::utc(alert.starts_at.at.min(now))), Some(Stamp::utc(now)));
         posts.push_labels(labels, &alert.annotations, "", times);
     }
+}
+
+/// Returns the first heartbeat with the name that an alert has.
+fn heartbeat_of<'a>(state: &StateRef<'a>, labels: &Labels) -> Option<&'a Heartbeat> {
+    let heartbeats = &state.config.extensions().heartbeats;
+    Some(&heartbeats.as_slice()[heartbeats.first_of(labels.get(NAME_LABEL)?)?])
 }
 
 fn sender_alerts(statuses: &[HeartbeatStatus]) -> impl Iterator<Item = &Labels> {
@@ -150,10 +179,20 @@ impl HeartbeatMonitor {
         core::mem::take(&mut self.gaps)
     }
 
-    pub(super) fn deadline(&self) -> Option<Deadline> {
-        let at =
-            self.orphans.as_ref().map(|orphans| orphans.resolve_at).or(self.timers.next_at())?;
+    pub(super) fn deadline(&self, now: Now) -> Option<Deadline> {
+        let at = earliest_of([
+            self.orphans.as_ref().map(|orphans| orphans.resolve_at),
+            self.unflushed.has_released().then_some(now.instant),
+            self.clock.map(|clock| clock.next_at(now)),
+            self.timers.next_at(),
+        ])?;
         Some(Deadline { at, reason: Reason::Group })
+    }
+
+    /// Notes the flush of a group, for which the alert of a failure may have waited.
+    #[inline]
+    pub(super) fn on_flush(&mut self, state: &StateRef<'_>, group: GroupId, flush: &Flush<'_>) {
+        self.unflushed.on_flush(state, group, flush);
     }
 
     /// Stops monitoring for good: beats are ignored, and no alert is raised or resolved.
@@ -175,6 +214,31 @@ impl HeartbeatMonitor {
             self.orphans = Some(Orphans { resolve_at: state.now.instant, labels });
         }
         self.configure(state, records);
+        self.restore_unflushed(state, records);
+    }
+
+    /// Waits again for the flushes of the restored alerts that no receiver had got.
+    fn restore_unflushed(&mut self, state: &StateRef<'_>, records: &OnCallStore) {
+        let undelivered = |labels: &Labels| {
+            let entry = firing(state.alerts, labels, state.now.wall)?;
+            (entry.restored.at_stop == AtStop::Undelivered).then_some(entry.alert.starts_at.at)
+        };
+        for HeartbeatStatus { heartbeat, last, .. } in self.statuses.iter() {
+            if let Some(start) = undelivered(&heartbeat.alert_labels) {
+                // The alert of a missed run begins after the last sign.
+                self.unflushed.add(heartbeat, &heartbeat.alert_labels, start <= last.at());
+            }
+        }
+        // The alert of a sender that has succeeded is among the orphans.
+        let orphans = self.orphans.iter().flat_map(|orphans| &orphans.labels);
+        for labels in sender_alerts(&self.statuses).chain(orphans) {
+            if let Some(heartbeat) = heartbeat_of(state, labels)
+                && undelivered(labels).is_some()
+                && records.senders(&heartbeat.name).next().is_some()
+            {
+                self.unflushed.add(heartbeat, labels, true);
+            }
+        }
     }
 
     /// Follows the active configuration. A heartbeat keeps its state while its name and its
@@ -191,10 +255,18 @@ impl HeartbeatMonitor {
             let key = heartbeat.id();
             let heartbeat = heartbeat.clone();
             let is_missing = firing(state.alerts, &heartbeat.alert_labels, now.wall).is_some();
-            let (last, not_before, schedule) = match old.by_key.get(&key) {
+            let rules = run_rules(state.config, &heartbeat);
+            let expected = records.get(&heartbeat.expectation_id()).and_then(expectation_in);
+            let (last, not_before, expectation, mut schedule) = match old.by_key.get(&key) {
                 Some(&at) => {
-                    let HeartbeatStatus { last, not_before, .. } = &old.statuses[at];
-                    (last.clone(), *not_before, old.schedules[at].clone())
+                    let HeartbeatStatus { ref last, not_before, mut expectation, .. } =
+                        old.statuses[at];
+                    let mut schedule = old.schedules[at].clone();
+                    schedule.is_edited |= expectation.configure(rules, last, now.wall);
+                    if heartbeat.includes_output != old.statuses[at].heartbeat.includes_output {
+                        schedule.renew_at = now.instant;
+                    }
+                    (last.clone(), not_before, expectation, schedule)
                 }
                 None => {
                     let stored = records.get(&key).and_then(Sign::of);
@@ -205,18 +277,25 @@ impl HeartbeatMonitor {
                         renew_at: now.instant,
                         was_paused: false,
                         senders_at: None,
+                        expectation_at: now.instant,
+                        is_edited: expected.is_some_and(|stored| stored.rules != rules.digest()),
                     };
                     let last = stored.unwrap_or(&Sign::Configured(now.wall)).at_most(now.wall);
                     let grace_left = state.downtime.left_of(heartbeat.grace(), last.at());
-                    (last, now.wall + grace_left, schedule)
+                    let expectation = OwnExpectation::new(rules, &last, expected, now.wall);
+                    (last, now.wall + grace_left, expectation, schedule)
                 }
             };
+            schedule.expectation_at = now.instant;
+            schedule.is_edited |=
+                expected.is_some_and(|stored| stored.is_from_the_future(now.wall));
             // This cannot wait for the timer: the next sweep would remove an expired record.
             keep_record(records, now.wall, &key, &last);
             statuses.push(HeartbeatStatus {
                 heartbeat,
                 is_missing,
                 last,
+                expectation,
                 not_before,
                 failed_senders: Vec::new(),
             });
@@ -226,6 +305,11 @@ impl HeartbeatMonitor {
         }
         self.statuses = Arc::new(statuses);
         let heartbeats = state.config.extensions().heartbeats.as_slice();
+        self.clock = ClockWatch::new(heartbeats, old.clock, now);
+        (self.unflushed, self.is_settled) = (old.unflushed, old.is_settled);
+        self.unflushed.configure(|labels| {
+            heartbeat_of(state, labels).is_some_and(|own| matches!(own.period, Period::Schedule(_)))
+        });
         for (index, heartbeat) in heartbeats.iter().enumerate() {
             let is_first = index == 0 || heartbeats[index - 1].name != heartbeat.name;
             if is_first {
@@ -302,19 +386,42 @@ impl HeartbeatMonitor {
                 (BeatSource::Request, senders::succeed(records, now, heartbeats, judgement))
             }
         };
-        // The only set of `expect` may leave out its labels, but a person who clears the unlisted
-        // senders does not speak for it.
-        let is_for_others = has_cleared
-            && sender.is_empty()
-            && !heartbeat.expect.is_empty()
-            && self.statuses[*first].is_missing;
-        for &index in selected.iter().filter(|_| !is_for_others) {
+        for &index in selected {
             self.on_beat(state, records, index, &source, posts);
         }
         if has_cleared {
             self.on_sender_report(state, records, *first, posts);
         }
         has_cleared
+    }
+
+    /// Clears `failures` of the heartbeat with a name, without a beat, and adds the changes of
+    /// alerts to `posts`.
+    pub(super) fn clear_failures(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        name: &str,
+        failures: &[OpenFailure],
+        posts: &mut AlertBatch,
+    ) {
+        let first = state.config.extensions().heartbeats.first_of(name);
+        let Some(first) = first.filter(|_| !self.is_disabled) else { return };
+        for failure in failures {
+            // Somebody has seen the failure.
+            self.unflushed.remove(&failure.alert_labels);
+            if matches!(failure.id, Id::Sender(..)) {
+                senders::write_success(records, state.now.wall, failure.id.clone());
+            }
+        }
+        self.on_sender_report(state, records, first, posts);
+        for failure in failures {
+            let Some(&index) = self.by_key.get(&failure.id) else { continue };
+            let last = &mut Arc::make_mut(&mut self.statuses)[index].last;
+            *last = last.without_failure();
+            self.schedules[index].on_failure_changed(state.now);
+            self.check(state, records, index, true, posts);
+        }
     }
 
     /// Notes a beat or a failure, and adds the change of its alert to `posts`.
@@ -341,7 +448,7 @@ impl HeartbeatMonitor {
                 beat: status.last_beat(),
                 failure: failure.clone(),
             };
-            schedule.on_failure(now);
+            schedule.on_failure_changed(now);
         } else {
             status.last = Sign::Beat(now.wall);
         }
@@ -364,7 +471,14 @@ impl HeartbeatMonitor {
     }
 
     /// Takes the beat of a peer's record, which `has_won` the merge or not.
-    pub(super) fn on_peer_record(&mut self, now: Now, key: &Id, record: &Record, has_won: bool) {
+    pub(super) fn on_peer_record(
+        &mut self,
+        state: &StateRef<'_>,
+        key: &Id,
+        record: &Record,
+        has_won: bool,
+    ) {
+        let now = state.now;
         let Some((&index, theirs)) = self.by_key.get(key).zip(Sign::of(record)) else {
             return;
         };
@@ -380,20 +494,26 @@ impl HeartbeatMonitor {
             // If the merged state is not the peer's, no record has all of it for the next start.
             schedule.is_unwritten |= last != theirs.at_most(now.wall);
             schedule.write_at = now.instant;
-            schedule.renew_at = now.instant;
         }
         if last != old {
+            if last.is_failure() || old.is_failure() {
+                self.schedules[index].renew_at = now.instant;
+            }
             if let Some(gap) = gap(&self.statuses[index], last.at()) {
                 self.gaps.push(gap);
             }
-            Arc::make_mut(&mut self.statuses)[index].last = last.clone();
+            let status = &mut Arc::make_mut(&mut self.statuses)[index];
+            status.last = last.clone();
+            status.expectation.follow(run_rules(state.config, &status.heartbeat), &last);
             self.schedules[index].was_paused = false;
         }
         // Any other change is a later beat, which only makes the timer early. That is harmless.
         let has_moved_back = last.at() < old.at();
         let is_ahead = theirs.at() > now.wall + CLOCK_SKEW_MAX;
         let affects_alert = (is_missing || last.is_failure()) && last != old;
-        if has_moved_back || is_ahead || affects_alert {
+        // A peer that has other settings, or is older, does not record the next run.
+        let is_scheduled = matches!(self.statuses[index].heartbeat.period, Period::Schedule(_));
+        if has_moved_back || is_ahead || affects_alert || is_scheduled && last != old {
             self.timers.set(index, now.instant);
         }
     }
@@ -409,10 +529,15 @@ impl HeartbeatMonitor {
     ) -> AlertBatch {
         let now = state.now;
         let mut posts = AlertBatch::new();
+        self.is_settled = is_settled;
         if let Some(orphans) = self.orphans.take() {
             for labels in orphans.labels {
-                resolve(state.alerts, &labels, now.wall, &mut posts);
+                self.unflushed.resolve(state, &labels, &mut posts);
             }
+        }
+        self.unflushed.resolve_released(state, &mut posts);
+        if let Some(from) = self.clock.as_mut().and_then(|clock| clock.read(now)) {
+            self.on_clock_jump(now, from);
         }
         for _ in 0..count {
             let Some((at, index)) = self.timers.pop_due(now.instant) else { break };
@@ -425,6 +550,19 @@ impl HeartbeatMonitor {
             self.check(state, records, index, is_settled, &mut posts);
         }
         posts
+    }
+
+    /// Sets the timers of schedules again, after the wall clock has jumped forward `from` a time. A
+    /// job that was not late then has had no time to run, so its alert waits as after a start.
+    fn on_clock_jump(&mut self, now: Now, from: Timestamp) {
+        for (index, status) in Arc::make_mut(&mut self.statuses).iter_mut().enumerate() {
+            if matches!(status.heartbeat.period, Period::Schedule(_)) {
+                if from < status.timeout_at() {
+                    status.not_before = grace_end(&status.heartbeat, now.wall);
+                }
+                self.timers.set(index, now.instant);
+            }
+        }
     }
 
     /// Writes the beats whose records were delayed, before a shutdown.
@@ -450,9 +588,15 @@ impl HeartbeatMonitor {
             self.check_senders(state, records, index, may_raise, posts);
         }
         let status = &mut Arc::make_mut(&mut self.statuses)[index];
-        let schedule = &mut self.schedules[index];
         // A clock that was set back must not postpone the alert.
         status.last = status.last.at_most(now.wall);
+        if matches!(status.heartbeat.period, Period::Schedule(_))
+            || self.schedules[index].expectation_at <= now.instant
+        {
+            self.check_expectation(state, records, index);
+        }
+        let status = &mut Arc::make_mut(&mut self.statuses)[index];
+        let schedule = &mut self.schedules[index];
         status.not_before = status.not_before.min(grace_end(&status.heartbeat, now.wall));
         let is_due = schedule.is_unwritten && schedule.write_at <= now.instant;
         let kept_until = if is_due && schedule.write(now, records, status) {
@@ -463,13 +607,14 @@ impl HeartbeatMonitor {
         let labels = &status.heartbeat.alert_labels;
         if status.is_missing && now.wall < status.timeout_at() {
             status.is_missing = false;
-            resolve(state.alerts, labels, now.wall, posts);
+            self.unflushed.resolve(state, labels, posts);
         } else if !status.is_missing && may_raise && status.due_at() <= now.wall {
             status.is_missing = true;
             schedule.renew_at = now.instant;
         }
         if status.is_missing && may_raise && schedule.renew_at <= now.instant {
-            raise(labels, &status.annotations(), status.timeout_at(), now.wall, posts);
+            self.unflushed.on_raise(state, &status.heartbeat, labels, status.last.is_failure());
+            raise(labels, &status.annotations(), validity(status.timeout_at(), now.wall), posts);
             schedule.renew_at = now.instant + HEARTBEAT_ALERT_VALIDITY / 3;
         }
         let next = match status.due_at().min(kept_until).since(now.wall) {
@@ -477,15 +622,15 @@ impl HeartbeatMonitor {
             Duration::ZERO => now.instant + HEARTBEAT_SETTLE_RECHECK,
             left => now.instant + left,
         };
-        let next = schedule.senders_at.map_or(next, |at| at.min(next));
+        let next = schedule.senders_at.map_or(next, |at| at.min(next)).min(schedule.expectation_at);
         self.timers
             .set(index, if schedule.is_unwritten { next.min(schedule.write_at) } else { next });
     }
 }
 
 impl Schedule {
-    /// Makes the record and the alert of a failure due.
-    const fn on_failure(&mut self, now: Now) {
+    /// Makes the record and the alert due, after a failure was reported or cleared.
+    const fn on_failure_changed(&mut self, now: Now) {
         self.is_unwritten = true;
         self.write_at = now.instant;
         self.renew_at = now.instant;

@@ -44,7 +44,7 @@ const MONTHS: [&str; 12] = [
 ];
 
 /// A range within one day, in minutes since midnight; the end is exclusive.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct TimeRange {
     start: u16,
     end: u16,
@@ -107,7 +107,7 @@ fn parse_clock(text: &str) -> Result<u16, IntervalError> {
 
 /// An inclusive range of weekdays. Sunday is the first day; a range that ends before it begins
 /// wraps around the end of the week.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct WeekdayRange {
     begin: u8,
     end: u8,
@@ -144,7 +144,7 @@ pub fn parse_weekday_range(text: &str) -> Result<WeekdayRange, IntervalError> {
 }
 
 /// Days of a month, both ends included; negative ones count from the month's end.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct DayOfMonthRange {
     begin: i8,
     end: i8,
@@ -197,7 +197,7 @@ pub fn parse_day_of_month_range(text: &str) -> Result<DayOfMonthRange, IntervalE
 
 /// An inclusive range of months. Numbers outside 1 to 12 are accepted, as Alertmanager long did,
 /// and match no month.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct MonthRange {
     begin: i64,
     end: i64,
@@ -246,7 +246,7 @@ pub fn parse_month_range(text: &str) -> Result<MonthRange, IntervalError> {
 }
 
 /// Years, both ends included.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct YearRange {
     begin: i64,
     end: i64,
@@ -346,6 +346,12 @@ impl Location {
         jiff::Timestamp::from_second(utc)
             .map_or(0, |at| i64::from(self.zone.to_offset(at).seconds()))
     }
+
+    /// Returns the first second after `utc` at which the zone's offset may change.
+    pub(crate) fn next_transition(&self, utc: i64) -> Option<i64> {
+        let next = self.zone.following(jiff::Timestamp::from_second(utc).ok()?).next()?;
+        Some(next.timestamp().as_second())
+    }
 }
 
 /// Zones are equal when their names are.
@@ -356,6 +362,12 @@ impl PartialEq for Location {
 }
 
 impl Eq for Location {}
+
+impl core::hash::Hash for Location {
+    fn hash<H: core::hash::Hasher>(&self, state: &mut H) {
+        self.name.hash(state);
+    }
+}
 
 impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,8 +1,13 @@
 //! Heartbeats: their settings, their status and their records.
 
 mod cron;
+mod expectation;
 mod expected;
+mod expression;
 mod index;
+#[cfg(test)]
+mod model_tests;
+mod runs;
 pub mod sender;
 mod sign;
 mod status;
@@ -14,7 +19,9 @@ use core::time::Duration;
 
 pub use self::{
     cron::JobSchedule,
+    expectation::{Awaited, Expectation, OwnExpectation},
     index::{Heartbeats, Judgement},
+    runs::RunRules,
     sign::Sign,
     status::{FailedSender, HeartbeatStatus, IS_MISSING},
 };
@@ -53,6 +60,8 @@ pub struct Heartbeat {
     pub annotations: Labels,
     /// The strings that mark a report as a success or a failure.
     pub texts: ResultTexts,
+    /// Whether the alert of a failure has the end of the report's body.
+    pub includes_output: bool,
 }
 
 /// When the beats of a heartbeat are due.
@@ -84,8 +93,16 @@ impl Heartbeat {
 
     /// Returns the ID of the heartbeat's record: its name, and the hash of any expected labels.
     pub fn id(&self) -> Id {
-        let hash = (!self.expect.is_empty()).then(|| self.expect.nflog_hash());
-        Id::Heartbeat(self.name.clone(), hash)
+        Id::Heartbeat(self.name.clone(), self.expect_hash())
+    }
+
+    /// Returns the ID of the record with the heartbeat's [`Expectation`].
+    pub fn expectation_id(&self) -> Id {
+        Id::Expectation(self.name.clone(), self.expect_hash())
+    }
+
+    fn expect_hash(&self) -> Option<u64> {
+        (!self.expect.is_empty()).then(|| self.expect.nflog_hash())
     }
 
     /// Returns the labels that all alerts of its name have.
@@ -119,15 +136,7 @@ impl Period {
         }
     }
 
-    /// Returns from when the first beat is late.
-    pub(crate) fn first_deadline(&self, configured_at: Timestamp) -> Timestamp {
-        match self {
-            Self::Schedule(schedule) => schedule.next_after(configured_at) + schedule.grace,
-            Self::Switch | Self::Timeout(_) => configured_at + self.tolerance(),
-        }
-    }
-
-    /// Returns from when the beat after this one is late.
+    /// Returns from when the beat after this one is late, if no run is excused.
     pub fn deadline_after(&self, beat: Timestamp) -> Timestamp {
         match self {
             Self::Schedule(schedule) => schedule.next_after(beat + EARLY_BEAT_MAX) + schedule.grace,

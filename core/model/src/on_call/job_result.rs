@@ -1,5 +1,6 @@
 //! The one judge of what a request to a heartbeat reports in its path, query and body.
 
+pub(super) mod output;
 mod query;
 mod statement;
 mod texts;
@@ -10,7 +11,7 @@ use campana_base::url;
 
 pub use self::{
     query::{ListedValues, Query, decode_pair},
-    statement::{Claim, Statement, Statements, is_exit_field, is_result_field},
+    statement::{Claim, Statement, Statements, is_exit_field, is_quotable, is_result_field},
     texts::ResultTexts,
 };
 
@@ -36,8 +37,10 @@ pub struct JobReport {
 /// The body of a report, and its fields.
 #[derive(Clone, Debug, Default)]
 pub struct Body {
-    /// `None` if a part is missing.
-    pub whole: Option<Arc<[u8]>>,
+    /// The body, or what is left of it.
+    pub bytes: Arc<[u8]>,
+    /// Whether no part is missing.
+    pub is_whole: bool,
     /// The strongest statements among the body's fields.
     pub statements: Statements,
     /// Whether it is a JSON object or list with content.
@@ -57,13 +60,28 @@ pub enum Outcome {
     Nothing,
 }
 
+/// What a report that has raised an alert says.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure {
+    /// Why it has raised the alert.
+    pub reason: FailureReason,
+    /// The end of its body; empty without `include_output`.
+    pub output: Arc<str>,
+}
+
 /// Why a report has raised an alert. It never has the output of the job.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Failure {
+pub enum FailureReason {
     /// The exit status or word; empty in the records of versions that did not keep it.
     Reported(Arc<str>),
     /// What was ambiguous, and how to write it.
     Unreadable(Arc<str>),
+}
+
+impl From<FailureReason> for Failure {
+    fn from(reason: FailureReason) -> Self {
+        Self { reason, output: Arc::default() }
+    }
 }
 
 impl JobReport {
@@ -87,8 +105,9 @@ impl JobReport {
 
     /// Judges the request for a heartbeat with these `texts`.
     pub(crate) fn outcome(&self, query: &Query, texts: &ResultTexts, is_switch: bool) -> Outcome {
-        self.judge(query, texts, is_switch)
-            .unwrap_or_else(|reason| Outcome::Failure(Failure::Unreadable(reason.into())))
+        self.judge(query, texts, is_switch).unwrap_or_else(|reason| {
+            Outcome::Failure(FailureReason::Unreadable(reason.into()).into())
+        })
     }
 
     /// Returns the outcome, or why the report is unreadable.
@@ -99,7 +118,7 @@ impl JobReport {
         is_switch: bool,
     ) -> Result<Outcome, String> {
         let body = match &self.body {
-            Some(Body { whole: None, .. }) if !texts.is_empty() => {
+            Some(Body { is_whole: false, .. }) if !texts.is_empty() => {
                 return Err(format!(
                     "the body is incomplete or above {} MiB, so it cannot be searched for \
                      success_text and failure_text; send less output, and only after the job",
@@ -108,14 +127,15 @@ impl JobReport {
             }
             body => body.as_ref(),
         };
-        let found = texts.find(&self.query, body.and_then(|body| body.whole.as_deref()));
+        let found = texts.find(&self.query, body.map(|body| &*body.bytes));
         let mut fields = query.statements.clone();
         if let Some(body) = body {
             fields.extend(&body.statements);
         }
         let stated = self.path.as_ref().or(fields.deciding());
         let claim = stated.map(|statement| statement.claim);
-        let failure = |result: &str| Ok(Outcome::Failure(Failure::Reported(result.into())));
+        let failure =
+            |result: &str| Ok(Outcome::Failure(FailureReason::Reported(result.into()).into()));
         let is_beat = match (stated, found.failure) {
             (Some(Statement { claim: Claim::Failure, text }), _) => return failure(text),
             (_, Some(text)) if claim != Some(Claim::Start) => {

@@ -7,15 +7,19 @@ use core::{iter::successors, time::Duration};
 use campana_base::time::{Timestamp, earliest};
 use campana_labels::{Labels, Matcher, Matchers, Op, index::Lists};
 
-use super::{Heartbeats, heartbeat::ALERT_NAME};
+use super::{Heartbeats, rotation::first_instant};
 use crate::{
-    interval::Intervals,
+    inhibit::{HEARTBEAT_ALERT, HEARTBEAT_LABEL},
+    interval::{Intervals, Location, Spec},
     silence::{Id, Silence, State},
 };
 
 /// How far ahead the start and the end of a maintenance window are searched for display. Later ones
 /// are not shown; muting is not affected.
 const MAINTENANCE_HORIZON: Duration = Duration::from_secs(400 * 86_400);
+
+/// An occurrence of this length pauses a job. A shorter one only mutes its alert.
+const PAUSE_MIN: Duration = Duration::from_hours(24);
 
 /// What precedes the name of a window where it is listed among the IDs of silences.
 const ID_PREFIX: &str = "maintenance-window:";
@@ -76,6 +80,49 @@ impl MaintenanceWindow {
             |name: &Arc<str>| intervals.get(name).is_some_and(|interval| interval.contains(at));
         self.until.is_none_or(|until| at < until)
             && (self.during.is_empty() || self.during.iter().any(holds))
+    }
+
+    /// Returns whether the window has ended, and is active only for its grace period.
+    pub fn is_prolonged_at(&self, intervals: &Intervals, at: Timestamp) -> bool {
+        !self.is_scheduled(intervals, at) && self.is_in_grace(intervals, at)
+    }
+
+    /// Returns whether the window has an equality matcher on the label `heartbeat`.
+    pub(super) fn names_heartbeat(&self) -> bool {
+        let mut matchers = self.matchers.iter();
+        matchers.any(|matcher| matcher.name() == HEARTBEAT_LABEL && matcher.op() == Op::Equal)
+    }
+
+    /// Returns the end of the occurrence around `at`, if it covers 24 hours or a calendar day. The
+    /// search for that end stops at `horizon`.
+    pub(super) fn pause_end(
+        &self,
+        intervals: &Intervals,
+        at: Timestamp,
+        horizon: Timestamp,
+    ) -> Option<Timestamp> {
+        if !self.is_scheduled(intervals, at) {
+            return None;
+        }
+        let edges = |from| successors(Some(from), |edge| self.next_edge(intervals, *edge));
+        let is_break = |edge: &Timestamp| !self.is_scheduled(intervals, *edge);
+        // An earlier start makes no difference.
+        let last_break =
+            edges(at - PAUSE_MIN).take_while(|edge| *edge < at).filter(is_break).last();
+        let start =
+            last_break.map_or(Some(at - PAUSE_MIN), |edge| self.next_edge(intervals, edge))?;
+        let horizon = horizon.max(at + PAUSE_MIN);
+        let end = edges(at).find(|edge| *edge > horizon || is_break(edge)).unwrap_or(horizon);
+        let mut locations = self.specs(intervals).filter_map(|spec| spec.location.as_ref());
+        let is_pause = end.since(start) >= PAUSE_MIN
+            || locations.any(|location| covers_calendar_day(location, start, end));
+        is_pause.then_some(end)
+    }
+
+    /// Returns the rules of its time intervals.
+    pub(super) fn specs<'a>(&'a self, intervals: &'a Intervals) -> impl Iterator<Item = &'a Spec> {
+        let named = self.during.iter().filter_map(|name| intervals.get(name));
+        named.flat_map(|interval| &interval.specs)
     }
 
     /// Returns whether the window is active, is between occurrences, or has passed `until`.
@@ -155,7 +202,7 @@ impl MaintenanceWindows {
                 let window = &*self.list[at];
                 self.graces.insert(labels.as_bytes().into(), grace);
                 self.prolonged.entry((at, grace)).or_insert_with(|| {
-                    let name = Matcher::new("alertname", Op::Equal, ALERT_NAME);
+                    let name = Matcher::new("alertname", Op::Equal, HEARTBEAT_ALERT);
                     let matchers =
                         Matchers::new(window.matchers.iter().cloned().chain(name).collect());
                     Arc::new(MaintenanceWindow { matchers, grace, ..window.clone() })
@@ -199,4 +246,13 @@ impl MaintenanceWindows {
         }
         found.into_iter().map(move |at| prolonged(at).unwrap_or(&self.list[at]))
     }
+}
+
+/// Returns whether a period has a whole day of a location, which daylight saving time can shorten.
+fn covers_calendar_day(location: &Location, start: Timestamp, end: Timestamp) -> bool {
+    const DAY: i64 = 86_400;
+    let (utc, _) = start.parts();
+    let today = (utc + location.offset_seconds(utc)).div_euclid(DAY);
+    let midnight = |day: i64| first_instant(location, day * DAY);
+    [today, today + 1].into_iter().any(|day| start <= midnight(day) && midnight(day + 1) <= end)
 }

@@ -21,8 +21,8 @@ use super::{
     acknowledgement::print,
     escalation::{Count, GroupStart, MovedStart},
     hand_page::{HandPage, PageAlert},
-    heartbeat::{Sign, sender::SenderFailure},
-    job_result::Failure,
+    heartbeat::{Awaited, Expectation, Sign, sender::SenderFailure},
+    job_result::{Failure, FailureReason},
     manual::Move,
     message::{Message, MessageId},
     responder::Responder,
@@ -44,6 +44,7 @@ const COUNT: &str = "campana/escalation";
 const HANDOFF: &str = "campana/handoff";
 const HAND_PAGE: &str = "campana/page-by-hand";
 const HEARTBEAT: &str = "campana/heartbeat";
+const HEARTBEAT_EXPECTATION: &str = "campana/heartbeat-expectation";
 const HEARTBEAT_SENDER: &str = "campana/heartbeat-sender";
 const MANUAL_ESCALATION: &str = "campana/manual-escalation";
 const MESSAGE: &str = "campana/message";
@@ -53,6 +54,9 @@ const RESPONDER: &str = "campana/responder";
 const SHORTENED_SILENCE: &str = "campana/shortened-silence";
 
 const FORMAT: i64 = 1;
+
+/// The field with the output of a failed job.
+pub const OUTPUT_FIELD: &str = "output";
 
 const MOVE_FIELDS: [&str; 3] = ["leads", "moved-from", "moved-to"];
 
@@ -104,6 +108,8 @@ pub enum Id {
     ShortenedSilence(Arc<str>),
     /// A page by hand, by its ID.
     HandPage(Arc<str>),
+    /// The beat that a heartbeat awaits, with the hash of its expected labels.
+    Expectation(Arc<str>, Option<u64>),
 }
 
 /// The content of a record.
@@ -115,6 +121,8 @@ pub enum Content {
     AcknowledgedFiring(End),
     /// Since when an alert has waited for somebody to react.
     Count(Count),
+    /// What has to follow the last beat of a heartbeat.
+    Expectation(Expectation),
     /// The current version of a page by hand.
     HandPage(Arc<HandPage>),
     /// Who is on call, or an empty name in a gap, and since when.
@@ -168,6 +176,7 @@ impl Id {
             HANDOFF => Self::Handoff(name()),
             HAND_PAGE => Self::HandPage(name()),
             HEARTBEAT => Self::Heartbeat(name(), hash()),
+            HEARTBEAT_EXPECTATION => Self::Expectation(name(), hash()),
             HEARTBEAT_SENDER => Self::Sender(name(), hash()?),
             MANUAL_ESCALATION => Self::ManualEscalation(name()),
             MESSAGE => Self::Message(MessageId(hash()?)),
@@ -185,6 +194,7 @@ impl Id {
             Self::Acknowledgement(id) => (ACKNOWLEDGEMENT, id, None),
             Self::AcknowledgedFiring(hash, id) => (ACKNOWLEDGEMENT_END, id, Some(*hash)),
             Self::Count(hash, receiver) => (COUNT, receiver, Some(*hash)),
+            Self::Expectation(name, hash) => (HEARTBEAT_EXPECTATION, name, *hash),
             Self::Handoff(name) => (HANDOFF, name, None),
             Self::HandPage(id) => (HAND_PAGE, id, None),
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
@@ -341,6 +351,11 @@ impl Fields {
                 let last = failure.or(beat.map(Sign::Beat));
                 Content::Heartbeat(last.or(self.time("configured").map(Sign::Configured))?)
             }
+            Id::Expectation(..) => Content::Expectation(Expectation {
+                rules: codec::take_numbers(&mut self.0, "rules").pop()?,
+                since: self.time("since")?,
+                awaited: self.awaited()?,
+            }),
             Id::Sender(..) => Content::Sender(match self.time("failed") {
                 Some(since) => {
                     let sender: BTreeMap<String, String> =
@@ -380,6 +395,11 @@ impl Fields {
                 self.put_group_start(GROUP_FIELDS, count.group);
                 self.put_group_start(REPLACED_FIELDS, count.replaced);
                 count.end.into_iter().for_each(|end| self.put_end(end));
+            }
+            Content::Expectation(expectation) => {
+                codec::put_numbers(&mut self.0, "rules", [expectation.rules].into_iter());
+                self.put_time("since", expectation.since);
+                self.put_awaited(expectation.awaited);
             }
             Content::Handoff(person, since) => {
                 self.put_text("person", person);
@@ -455,20 +475,53 @@ impl Fields {
         }
     }
 
-    fn failure(&mut self) -> Failure {
-        match self.text("unreadable") {
-            Some(reason) => Failure::Unreadable(reason.into()),
-            None => Failure::Reported(self.text("result").unwrap_or_default().into()),
+    fn awaited(&mut self) -> Option<Awaited> {
+        let Some(after) = self.time("after") else {
+            let timeout = codec::take_numbers(&mut self.0, "timeout").pop();
+            return Some(
+                timeout.map(Duration::from_nanos).map_or(Awaited::Nothing, Awaited::Timeout),
+            );
+        };
+        let run = self.time("run").map(|at| Awaited::Run { after, at });
+        run.or_else(|| Some(Awaited::Overdue { after, since: self.time("overdue")? }))
+    }
+
+    fn put_awaited(&mut self, awaited: Awaited) {
+        match awaited {
+            Awaited::Nothing => {}
+            Awaited::Timeout(timeout) => {
+                let nanos = u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX);
+                codec::put_numbers(&mut self.0, "timeout", [nanos].into_iter());
+            }
+            Awaited::Run { after, at } => {
+                self.put_time("after", after);
+                self.put_time("run", at);
+            }
+            Awaited::Overdue { after, since } => {
+                self.put_time("after", after);
+                self.put_time("overdue", since);
+            }
         }
+    }
+
+    fn failure(&mut self) -> Failure {
+        let reason = match self.text("unreadable") {
+            Some(reason) => FailureReason::Unreadable(reason.into()),
+            None => FailureReason::Reported(self.text("result").unwrap_or_default().into()),
+        };
+        Failure { reason, output: self.text(OUTPUT_FIELD).unwrap_or_default().into() }
     }
 
     fn put_failure(&mut self, since: Timestamp, at: Timestamp, failure: &Failure) {
         self.put_time("failed", since);
         self.put_time("failed-again", (at != since).then_some(at));
-        match failure {
-            Failure::Reported(result) if result.is_empty() => {}
-            Failure::Reported(result) => self.put_text("result", result),
-            Failure::Unreadable(reason) => self.put_text("unreadable", reason),
+        match &failure.reason {
+            FailureReason::Reported(result) if result.is_empty() => {}
+            FailureReason::Reported(result) => self.put_text("result", result),
+            FailureReason::Unreadable(reason) => self.put_text("unreadable", reason),
+        }
+        if !failure.output.is_empty() {
+            self.put_text(OUTPUT_FIELD, &failure.output);
         }
     }
 

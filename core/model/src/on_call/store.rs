@@ -96,7 +96,8 @@ const fn is_read_by_replay(id: &Id) -> bool {
         | Id::ManualEscalation(_)
         | Id::Override(_)
         | Id::HandPage(_) => true,
-        Id::Handoff(_)
+        Id::Expectation(..)
+        | Id::Handoff(_)
         | Id::Message(_)
         | Id::Notice(..)
         | Id::Responder(..)
@@ -468,6 +469,7 @@ impl OnCallStore {
                     Id::ShortenedSilence(_) => has_removed_silence.set(true),
                     // These have no index.
                     Id::Count(..)
+                    | Id::Expectation(..)
                     | Id::Handoff(_)
                     | Id::Heartbeat(..)
                     | Id::Notice(..)
@@ -511,6 +513,7 @@ impl OnCallStore {
             Content::Acknowledgement(_)
             | Content::AcknowledgedFiring(_)
             | Content::Count(_)
+            | Content::Expectation(_)
             | Content::Handoff(..)
             | Content::Heartbeat(_)
             | Content::Message(_)

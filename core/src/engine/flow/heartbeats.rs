@@ -1,7 +1,10 @@
 //! The beats and reports of jobs, and the alerts for missing ones.
 
+use alloc::{collections::BTreeSet, sync::Arc};
+
 use campana_base::time::Now;
-use campana_dispatch::on_call::false_alarms;
+use campana_dispatch::on_call::{false_alarms, heartbeat_failures};
+use campana_labels::Labels;
 use campana_model::{
     alert::AlertBatch,
     on_call::{
@@ -33,6 +36,28 @@ impl Engine {
         Ok(Handled::Journaled(Ok(response), "the report was applied"))
     }
 
+    pub(in crate::engine) fn clear_failures(
+        &mut self,
+        now: Now,
+        name: &Arc<str>,
+        sender: &Labels,
+    ) -> Result<Handled, RequestError> {
+        let heartbeats = &self.state.config().extensions().heartbeats;
+        let failures = heartbeat_failures::select(heartbeats, &self.records, name, sender)
+            .ok_or(RequestError::UnknownHeartbeat)?;
+        if !failures.is_empty() {
+            let state = self.state.lend(now);
+            let posts = self.on_call.clear_failures(&state, &mut self.records, name, &failures);
+            self.publish_heartbeats(now, &posts);
+            self.auditor.on_failures_cleared(name, sender);
+        }
+        let alerts = BTreeSet::from_iter(failures.iter().map(|own| own.alert_labels.as_bytes()));
+        Ok(Handled::Journaled(
+            Ok(Response::FailuresCleared(alerts.len())),
+            "the failures were cleared",
+        ))
+    }
+
     /// Raises, renews and resolves the alerts of a batch of the heartbeats whose timers are due.
     pub(in crate::engine) fn check_heartbeats(&mut self, now: Now) {
         let is_synced = self.is_synced();
@@ -41,7 +66,7 @@ impl Engine {
         let records = &mut self.records;
         if let Some(posts) = self.on_call.check_heartbeats(&state, records, is_synced, count) {
             self.publish_heartbeats(now, &posts);
-            for hash in self.on_call.take_false_alarms(now.instant) {
+            for hash in self.on_call.take_false_alarms(now) {
                 let Parts { mut cx, notifier, .. } = self.parts(now);
                 notifier.withdraw_false_alarm(&mut cx, hash);
             }

@@ -4,6 +4,7 @@
 //! takes longer than ingesting the alert itself.
 
 use alloc::{
+    borrow::Cow,
     boxed::Box,
     collections::{BTreeMap, BTreeSet},
     string::String,
@@ -20,6 +21,7 @@ use campana_base::{
 use campana_config::{Config, build::Build};
 use campana_dispatch::{notification_log::NotificationLog, state::group_timer};
 use campana_integrations::NotificationAlert;
+use campana_labels::job_output::without_output;
 use campana_model::{
     alert::{self, Alert, Mark, Restored},
     group::Group,
@@ -219,7 +221,7 @@ fn write(writer: &mut Writer, note: Note) {
             let extended = extended.map(|(_, entry)| state_of(entry)).collect();
             writer.detail(at, &Detail::Extended(extended, has_changed));
         }
-        NoteKind::Fires { alert, hash } => writer.fires(at, &alert, hash, false),
+        NoteKind::Fires { alert, hash } => writer.fires(at, &recorded(&alert), hash, false),
         NoteKind::Member { name, has_joined } => writer.member(at, &name, has_joined),
         NoteKind::Peer(entry) => entry.write(writer, at),
         NoteKind::Resolves { alert, hash } => writer.resolves(at, &alert, hash),
@@ -229,6 +231,14 @@ fn write(writer: &mut Writer, note: Note) {
             writer.run(at, Build::this().version, "", Lifecycle::Stops);
         }
         NoteKind::Notification(report) => write_notification(writer, at, &report),
+    }
+}
+
+/// Returns an alert as history has it. The output of a job can have secrets.
+fn recorded(alert: &Alert) -> Cow<'_, Alert> {
+    match without_output(&alert.labels, &alert.annotations) {
+        Some(annotations) => Cow::Owned(Alert { annotations, ..alert.clone() }),
+        None => Cow::Borrowed(alert),
     }
 }
 
@@ -250,7 +260,7 @@ fn write_notification(writer: &mut Writer, at: Timestamp, report: &Report) {
         // It may have resolved before this file began.
         writer.alert(&sent.alert, sent.hash);
         if !sent.resolved && !report.is_fallback {
-            writer.reworded(at, sent.hash, &sent.alert.annotations);
+            writer.reworded(at, sent.hash, &recorded(&sent.alert).annotations);
         }
     }
     if let Some(identity) = report.identity {
@@ -299,7 +309,7 @@ impl InitialState {
         }
         let Some(alerts) = &self.alerts else { return writer };
         for (_, entry) in alerts.iter().filter(|(_, entry)| !entry.alert.is_resolved(now)) {
-            writer.fires(now, &entry.alert, entry.nflog_hash, true);
+            writer.fires(now, &recorded(&entry.alert), entry.nflog_hash, true);
         }
         if let Some((nflog, groups)) = &self.log_and_groups {
             for (key, entry) in nflog.entries().all() {

@@ -463,6 +463,7 @@ impl History {
             Id::HandPage(id) => return self.record_page(cx, id, changed),
             Id::AcknowledgedFiring(hash, id) => (*hash, id),
             Id::Count(..)
+            | Id::Expectation(..)
             | Id::Handoff(_)
             | Id::Heartbeat(..)
             | Id::Message(_)

@@ -14,6 +14,7 @@ use core::{ops::Range, time::Duration};
 
 use campana_base::time::{Stamp, Timestamp, duration::format_prometheus};
 use campana_config::{Config, split_extensions};
+use campana_dispatch::on_call::run_rules;
 use campana_labels::Labels;
 use campana_model::{
     alert::Alert,
@@ -60,12 +61,15 @@ struct Gap {
 /// The recorded versions of each heartbeat, with the times at which they were loaded.
 type Versions = BTreeMap<Key, Vec<(Timestamp, Arc<Heartbeat>)>>;
 
+/// The digests of the settings that have decided which runs of each heartbeat were due.
+type Digests = BTreeMap<Key, BTreeSet<u64>>;
+
 /// Compares the heartbeats of a candidate with those of a script.
 ///
 /// # Errors
 /// A recorded configuration is invalid.
 pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, ReplayError> {
-    let (recorded, mut changes) = (versions(script)?, Changes::default());
+    let ((recorded, digests), mut changes) = (versions(script)?, Changes::default());
     let new = candidate.extensions().heartbeats.as_slice();
     let new: BTreeMap<Key, &Heartbeat> = new.iter().map(|it| (it.id().encode(), &**it)).collect();
     let with_senders =
@@ -79,7 +83,9 @@ pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, Re
     }
     for (key, versions) in &recorded {
         let new = new.get(key).copied();
-        if versions.iter().all(|(_, it)| Some(&**it) == new) {
+        // A window that excuses runs changes the alerts too.
+        let has_same_runs = |new| digests[key] == [run_rules(candidate, new).digest()].into();
+        if versions.iter().all(|(_, it)| Some(&**it) == new) && new.is_some_and(has_same_runs) {
             continue;
         }
         let gaps = gaps(script, key, versions);
@@ -90,7 +96,7 @@ pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, Re
             let start = gap
                 .raised
                 .filter(|_| gap.has_failed)
-                .unwrap_or(heartbeat.period.deadline_after(gap.from));
+                .unwrap_or(run_rules(candidate, heartbeat).deadline_after(gap.from));
             if add(script, heartbeat, start, gap) {
                 changes
                     .moved
@@ -102,13 +108,13 @@ pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, Re
     Ok(changes)
 }
 
-fn versions(script: &Script) -> Result<Versions, ReplayError> {
+fn versions(script: &Script) -> Result<(Versions, Digests), ReplayError> {
     let later = script.steps.iter().filter_map(|step| match &step.action {
         Action::Config(chain) => Some((step.at, chain.text())),
         Action::Restart(restart) => Some((step.at, restart.config.clone())),
         _ => None,
     });
-    let mut all = Versions::new();
+    let (mut all, mut digests) = (Versions::new(), Digests::new());
     let texts =
         [(script.replay_input.begins, script.first.config.clone())].into_iter().chain(later);
     // Most reloads keep the extensions, and the request that starts a job waits for this.
@@ -118,13 +124,17 @@ fn versions(script: &Script) -> Result<Versions, ReplayError> {
         if extensions != parsed {
             let config = read_recorded_config(&text, &script.first.flags)?;
             heartbeats = config.extensions().heartbeats.as_slice().to_vec();
+            for heartbeat in &heartbeats {
+                let digest = run_rules(&config, heartbeat).digest();
+                digests.entry(heartbeat.id().encode()).or_default().insert(digest);
+            }
             parsed = extensions.into();
         }
         for it in &heartbeats {
             all.entry(it.id().encode()).or_default().push((at, it.clone()));
         }
     }
-    Ok(all)
+    Ok((all, digests))
 }
 
 /// Returns why the recorded gaps do not determine the alerts of a heartbeat.

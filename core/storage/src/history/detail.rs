@@ -23,7 +23,7 @@ use campana_model::{
         Acknowledgement, Duty,
         hand_page::PageAlert,
         message::IgnoreReason,
-        record::{Content, Id, Record},
+        record::{Content, Id, OUTPUT_FIELD, Record},
     },
 };
 use serde::{Deserialize, Serialize};
@@ -397,7 +397,8 @@ fn reduce_page(id: &Id, entry: &mut nflog::Entry, is_kept: impl Fn(&PageAlert) -
 
 impl State {
     /// Keeps the log records that matter to some alerts or, with `keeps_open`, have any alert that
-    /// the receiver may consider firing. Removes the data of integrations, such as message ids.
+    /// the receiver may consider firing. Removes the data of integrations, such as message ids,
+    /// and the output of jobs.
     pub fn reduce_log(&mut self, alerts: &BTreeMap<u64, &Labels>, keeps_open: bool) {
         let superseding = self.superseding_keys(alerts);
         self.nflog.retain_mut(|(key, entry)| {
@@ -406,6 +407,9 @@ impl State {
                     return reduce_page(&id, entry, |alert| {
                         alerts.contains_key(&alert.hash) || keeps_open && alert.end().is_none()
                     });
+                }
+                if matches!(id, Id::Heartbeat(..) | Id::Sender(..)) {
+                    entry.receiver_data.remove(OUTPUT_FIELD);
                 }
                 return keeps_open
                     || match id {

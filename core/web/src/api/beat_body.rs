@@ -31,7 +31,7 @@ pub(super) fn read(query: &str, bytes: &[u8], length: Option<u64>) -> Body {
         vendor.add(name, value);
     });
     let sender = vendor.finish(&mut statements);
-    Body { whole: is_whole.then(|| bytes.into()), statements, is_json, sender }
+    Body { bytes: bytes.into(), is_whole, statements, is_json, sender }
 }
 
 /// Visits the fields of a body. Returns whether it is a JSON object or list with content.

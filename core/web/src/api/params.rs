@@ -159,7 +159,7 @@ impl Params {
 }
 
 /// Returns the parameters of an operation, or `None` if it accepts any: Alertmanager's operations
-/// ignore unknown ones, and those of a beat are labels.
+/// ignore unknown ones, and those of a beat or of clearing its failure are labels.
 const fn names_of(operation: Operation) -> Option<&'static [&'static str]> {
     Some(match operation {
         Operation::Status
@@ -171,7 +171,8 @@ const fn names_of(operation: Operation) -> Option<&'static [&'static str]> {
         | Operation::PostSilence
         | Operation::Silence
         | Operation::ExpireSilence
-        | Operation::Beat => return None,
+        | Operation::Beat
+        | Operation::ClearFailures => return None,
         Operation::Acknowledgements => &["active", "expired", "filter"],
         Operation::History(Resource::Events) => {
             &["since", "until", "filter", "receiver", "q", "fingerprint", "skip", "limit", "kind"]
@@ -194,6 +195,6 @@ fn unknown(name: &str, known: &[&str]) -> Response {
     invalid(&format!("{} in query is unknown; valid parameters: {known}", quote(name)))
 }
 
-fn invalid(text: &str) -> Response {
+pub(super) fn invalid(text: &str) -> Response {
     Response::error(422, 601, text)
 }

@@ -14,13 +14,17 @@ use campana_model::{
 use campana_snapshot::request::{RequestError, RequestResult, Response};
 
 use super::{
-    Head, Response as Http, Site, acknowledge_form, hand_page_form, override_form, page,
-    receiver_test, route::Endpoint, what_if,
+    Head, Response as Http, Site, acknowledge_form, hand_page_form, heartbeat_failures,
+    override_form, page, receiver_test, route::Endpoint, what_if,
 };
 
 /// The forms that get an error as text.
-const PLAIN_FORMS: [Endpoint; 3] =
-    [Endpoint::AcknowledgeForm, Endpoint::HandPageForm, Endpoint::OverrideForm];
+const PLAIN_FORMS: [Endpoint; 4] = [
+    Endpoint::AcknowledgeForm,
+    Endpoint::ClearFailuresForm,
+    Endpoint::HandPageForm,
+    Endpoint::OverrideForm,
+];
 
 impl Site {
     /// Converts the result of a request into an HTTP response.
@@ -41,6 +45,9 @@ impl Site {
         };
         let form = match target.as_ref().map(|it| it.endpoint) {
             Some(Endpoint::AcknowledgeForm) => acknowledge_form::respond(self, head, &result),
+            Some(Endpoint::ClearFailuresForm) => {
+                heartbeat_failures::respond_to_form(self, head, &result)
+            }
             Some(Endpoint::HandPageForm) => hand_page_form::respond(self, head, &result),
             Some(Endpoint::OverrideForm) => override_form::respond(self, head, &result),
             _ => None,
@@ -62,6 +69,7 @@ impl Site {
             Response::AcknowledgedWithoutPages { id, open_pages } => {
                 api(acknowledged_without_pages(&id, &open_pages))
             }
+            Response::FailuresCleared(count) => api(heartbeat_failures::cleared(count)),
             Response::Paged(page) => api(paged(&page)),
             Response::Escalated(it) => api(Http::json(200, escalated(&it))),
             Response::OverrideCreated(id) => api(created("overrideID", &id)),

@@ -43,6 +43,8 @@ pub(crate) enum Endpoint {
     OverrideForm,
     /// The submission of a form that creates or resolves a page by hand.
     HandPageForm,
+    /// The submission of the status page's form that clears the failures of a heartbeat.
+    ClearFailuresForm,
     /// Any endpoint of the removed API v1.
     V1,
     /// An operation of API v2.
@@ -78,6 +80,7 @@ pub(crate) enum Operation {
     WhoAmI,
     Heartbeats,
     Beat,
+    ClearFailures,
     MaintenanceWindows,
     Schedules,
     Calendar,
@@ -153,6 +156,7 @@ const HEALTH: &str = "/api/v2/receivers/health";
 const HEARTBEATS: &str = "/api/v2/heartbeats";
 const HEARTBEAT: &str = "/api/v2/heartbeats/{name}";
 const JOB_STATUS: &str = "/api/v2/heartbeats/{name}/{status}";
+const FAILURES: &str = "/api/v2/heartbeat-failures/{name}";
 const WINDOWS: &str = "/api/v2/maintenance-windows";
 
 /// The methods of a beat. Cron jobs use whichever their client defaults to.
@@ -286,6 +290,9 @@ fn route_plain<'a>(mount: &Mount, head: &Head<'_>, inside: &str) -> Result<Targe
     if inside == ui::HAND_PAGE_PATH && head.method == "POST" {
         return Ok(Target::new(Endpoint::HandPageForm, "/", Permission::Page));
     }
+    if inside == "/status" && head.method == "POST" {
+        return Ok(Target::new(Endpoint::ClearFailuresForm, "/", Acknowledge));
+    }
     if inside == "/what-if" && head.method == "POST" {
         return Ok(Target::new(Endpoint::AskWhatIf, "/", Admin));
     }
@@ -380,6 +387,7 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
         _ if fits(OVERRIDE) => (OVERRIDE, &[("DELETE", Operation::EndOverride, Override)]),
         _ if fits(CALENDAR) => (CALENDAR, &[("GET", Operation::Calendar, Read)]),
         _ if fits(HEARTBEAT) => (HEARTBEAT, BEAT),
+        _ if fits(FAILURES) => (FAILURES, &[("DELETE", Operation::ClearFailures, Acknowledge)]),
         _ if fits(JOB_STATUS) => (JOB_STATUS, BEAT),
         _ if fits(ACKNOWLEDGEMENT) => (
             ACKNOWLEDGEMENT,

@@ -10,7 +10,7 @@ use super::{
     form::{as_text, path_of},
     hand_page_form,
     head::parse_query,
-    override_form, page,
+    heartbeat_failures, override_form, page,
     query::QueryKind,
     route::{Endpoint, Target},
 };
@@ -31,6 +31,7 @@ impl Site {
         let request = match (refused, target.endpoint) {
             (Some((_, reason)), _) => Err(reason),
             (None, Endpoint::AcknowledgeForm) => acknowledge_form::read(&fields),
+            (None, Endpoint::ClearFailuresForm) => heartbeat_failures::read_form(&fields),
             (None, Endpoint::HandPageForm) => hand_page_form::read(&fields),
             (None, Endpoint::OverrideForm) => override_form::read(&fields),
             (None, _) => page::what_if(&fields).map(Request::WhatIf),
@@ -39,7 +40,11 @@ impl Site {
             Ok(request) => return Next::Request(None, request),
             Err(reason) => reason,
         };
-        if !head.wants_page() || actor.is_some_and(|actor| !actor.may(Permission::Read)) {
+        // The form of the status page has no field that a user could correct.
+        if !head.wants_page()
+            || target.endpoint == Endpoint::ClearFailuresForm
+            || actor.is_some_and(|actor| !actor.may(Permission::Read))
+        {
             return Next::Respond(as_text(&reason).handler(target.handler));
         }
         let page = Page::find(path_of(target.endpoint), &query).expect("every form has a page");

@@ -4,7 +4,7 @@ use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::time::Duration;
 
 use campana_base::{hash::Fingerprint, time::Timestamp};
-use campana_labels::Labels;
+use campana_labels::{Labels, job_output::OUTPUT_ANNOTATION};
 use campana_storage::history::{Episode, Gap, HistoryFilter, RecordedHistory};
 use maud::{Markup, html};
 
@@ -101,7 +101,13 @@ pub(super) fn annotations(annotations: &Labels) -> Markup {
                 h2 #notes { "Annotations" }
                 dl.facts {
                     @for (name, value) in annotations.iter() {
-                        dt { bdi { (name) } } dd { bdi { (linked(value)) } }
+                        dt { bdi { (name) } }
+                        // The output of a job has lines, and anybody's text may have got into it.
+                        @if name == OUTPUT_ANNOTATION {
+                            dd { pre.output { (value) } }
+                        } @else {
+                            dd { bdi { (linked(value)) } }
+                        }
                     }
                 }
             }

@@ -10,7 +10,7 @@ use campana_labels::Labels;
 use campana_model::{
     alert::AlertBatch,
     on_call::{
-        Heartbeats, OnCallStore,
+        Heartbeat, Heartbeats, OnCallStore,
         heartbeat::{
             FailedSender, Judgement, Sign,
             sender::{SenderFailure, other_senders},
@@ -21,8 +21,8 @@ use campana_model::{
 };
 
 use super::{
-    HEARTBEAT_ALERT_VALIDITY, HEARTBEAT_SETTLE_RECHECK, HeartbeatMonitor, RENEWAL_MARGIN, raise,
-    renewed, resolve,
+    HEARTBEAT_ALERT_VALIDITY, HEARTBEAT_SETTLE_RECHECK, HeartbeatMonitor, RENEWAL_MARGIN,
+    Unflushed, raise, renewed, validity,
 };
 use crate::state::StateRef;
 
@@ -42,7 +42,7 @@ fn failures(records: &OnCallStore, name: &Arc<str>) -> Vec<Arc<SenderFailure>> {
     records.senders(name).flatten().cloned().collect()
 }
 
-fn write_success(records: &mut OnCallStore, now: Timestamp, id: Id) {
+pub(super) fn write_success(records: &mut OnCallStore, now: Timestamp, id: Id) {
     records.write(now, id, now + ON_CALL_RETENTION, Content::Sender(None));
 }
 
@@ -88,7 +88,7 @@ pub(super) fn succeed(
         // A reload may have listed the sender since its failure.
         let is_listed_now =
             || heartbeats.listing(*first, &failed.sender).iter().any(|own| selected.contains(own));
-        sender.is_empty() || failed.sender.is_empty() || failed.sender == *sender || is_listed_now()
+        failed.sender.is_empty() || failed.sender == *sender || is_listed_now()
     });
     for failed in &cleared {
         write_success(records, now, record_id(name, &failed.sender));
@@ -101,6 +101,18 @@ pub(super) fn succeed(
         }
     }
     !cleared.is_empty()
+}
+
+fn raise_sender(
+    state: &StateRef<'_>,
+    unflushed: &mut Unflushed,
+    heartbeat: &Heartbeat,
+    sender: &FailedSender,
+    posts: &mut AlertBatch,
+) {
+    unflushed.on_raise(state, heartbeat, &sender.alert_labels, true);
+    let period = validity(sender.report.since, state.now.wall);
+    raise(&sender.alert_labels, &sender.annotations(heartbeat), period, posts);
 }
 
 impl HeartbeatMonitor {
@@ -135,7 +147,7 @@ impl HeartbeatMonitor {
         if !last.is_failure() && last.beat() < Some(report.at) {
             let SenderFailure { since, at, failure, .. } = report.clone();
             *last = Sign::Failed { at, since, beat: last.beat(), failure };
-            self.schedules[index].on_failure(state.now);
+            self.schedules[index].on_failure_changed(state.now);
             self.timers.set(index, state.now.instant);
         }
     }
@@ -151,8 +163,7 @@ impl HeartbeatMonitor {
         let old = self.resolve_senders(state, records, first, posts);
         let status = &self.statuses[first];
         for sender in status.failed_senders.iter().filter(|sender| !old.contains(sender)) {
-            let annotations = sender.annotations(&status.heartbeat);
-            raise(&sender.alert_labels, &annotations, sender.report.since, state.now.wall, posts);
+            raise_sender(state, &mut self.unflushed, &status.heartbeat, sender, posts);
         }
         let renewal = state.now.instant + HEARTBEAT_ALERT_VALIDITY / 3;
         let at = *self.schedules[first].senders_at.get_or_insert(renewal);
@@ -171,8 +182,7 @@ impl HeartbeatMonitor {
         self.resolve_senders(state, records, first, posts);
         let status = &self.statuses[first];
         for sender in status.failed_senders.iter().filter(|_| may_raise) {
-            let annotations = sender.annotations(&status.heartbeat);
-            raise(&sender.alert_labels, &annotations, sender.report.since, state.now.wall, posts);
+            raise_sender(state, &mut self.unflushed, &status.heartbeat, sender, posts);
         }
         let wait = if may_raise { HEARTBEAT_ALERT_VALIDITY / 3 } else { HEARTBEAT_SETTLE_RECHECK };
         self.schedules[first].senders_at =
@@ -190,7 +200,7 @@ impl HeartbeatMonitor {
         let old = self.load_senders(state, records, first);
         let status = &self.statuses[first];
         for cleared in old.iter().filter(|sender| !status.raises(&sender.alert_labels)) {
-            resolve(state.alerts, &cleared.alert_labels, state.now.wall, posts);
+            self.unflushed.resolve(state, &cleared.alert_labels, posts);
         }
         old
     }

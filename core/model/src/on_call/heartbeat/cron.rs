@@ -1,22 +1,16 @@
 //! The schedule of a job: a cron expression on the clock of a location.
 
-use alloc::{
-    format,
-    string::{String, ToString as _},
-    vec::Vec,
-};
-use core::{cmp::Ordering, time::Duration};
+use alloc::{format, string::String, vec::Vec};
+use core::{cmp::Ordering, iter::successors, time::Duration};
 
 use campana_base::time::{
     Timestamp,
     civil::{date_of, day_number, weekday},
     duration::format_prometheus,
 };
-use croner::{
-    CivilDateTime, Cron, CronDateTime, CronError, Resolution, Weekday,
-    parser::{CronParser, Seconds},
-};
+use croner::{CivilDateTime, CronDateTime, CronError, Resolution, Weekday};
 
+use super::expression::Expression;
 use crate::{interval::Location, on_call::rotation::first_instant};
 
 const DAY: i64 = 86_400;
@@ -30,46 +24,60 @@ pub struct JobSchedule {
     pub location: Location,
     /// How long after a scheduled time the beat may come.
     pub grace: Duration,
-    cron: Cron,
+    times: Expression,
 }
 
-/// Seconds since 1970 on a local clock. The search ignores daylight saving time, and
-/// [`first_instant`] applies it as it does for rotations.
+/// Seconds since 1970 on a local clock. The search ignores daylight saving time.
 #[derive(Clone, Copy)]
 struct LocalTime(i64);
 
 impl JobSchedule {
-    /// Parses five cron fields. The error says what is wrong with them.
+    /// Parses five cron fields or a shorthand. The error says what is wrong, and what would be
+    /// right.
     pub fn new(expression: &str, location: Location, grace: Duration) -> Result<Self, String> {
-        let fields = Vec::from_iter(expression.split_whitespace());
-        let [_, _, day, _, weekday] = fields[..] else {
-            return Err(format!("it needs 5 fields, not {}", fields.len()));
-        };
-        // In cron, either field selects a day, unless one of them begins with a star, as `*/2`.
-        let needs_both = day.starts_with('*') || weekday.starts_with('*');
-        let parser = CronParser::builder().seconds(Seconds::Disallowed).dom_and_dow(needs_both);
-        let cron = parser.build().parse(expression).map_err(|error| error.to_string())?;
-        if cron.find_next_occurrence(&LocalTime(0), false).is_err() {
-            return Err("no date matches it".into());
+        let times = Expression::parse(expression)?;
+        if times.cron.find_next_occurrence(&LocalTime(0), false).is_err() {
+            return Err("no date has this day, month and weekday; change one of them".into());
         }
-        Ok(Self { expression: fields.join(" "), location, grace, cron })
+        let expression = Vec::from_iter(expression.split_whitespace()).join(" ");
+        Ok(Self { expression, location, grace, times })
     }
 
-    /// Returns the first scheduled time after `at`. A skipped time is due at the end of the gap,
-    /// and a repeated one only once.
+    /// Returns the first scheduled time after `at`, with daylight saving time as in cron.
     pub(crate) fn next_after(&self, at: Timestamp) -> Timestamp {
+        let next = match self.times.has_fixed_times {
+            true => self.next_fixed_time(at),
+            false => self.next_matching_minute(at),
+        };
+        next.unwrap_or(Timestamp::MAX)
+    }
+
+    /// A skipped time is due at the end of the gap, and a repeated one only once.
+    fn next_fixed_time(&self, at: Timestamp) -> Option<Timestamp> {
         let (utc, _) = at.parts();
-        let mut local = LocalTime(utc + self.location.offset_seconds(utc));
+        let now = utc + self.location.offset_seconds(utc);
+        let times = successors(self.next_local(now), |local| self.next_local(*local));
         // In a repeated hour, the next local times have already passed.
-        while let Ok(next) = self.cron.find_next_occurrence(&local, false) {
-            let LocalTime(seconds) = next;
-            let instant = first_instant(&self.location, seconds);
-            if instant > at {
-                return instant;
+        times.map(|local| first_instant(&self.location, local)).find(|instant| *instant > at)
+    }
+
+    /// The job runs whenever the clock shows one of its times.
+    fn next_matching_minute(&self, at: Timestamp) -> Option<Timestamp> {
+        let (mut after, _) = at.parts();
+        loop {
+            let offset = self.location.offset_seconds(after + 1);
+            let next = self.next_local(after + offset)? - offset;
+            match self.location.next_transition(after + 1) {
+                Some(transition) if transition <= next => after = transition - 1,
+                _ => return Some(Timestamp::from_parts(next, 0)),
             }
-            local = next;
         }
-        Timestamp::MAX
+    }
+
+    fn next_local(&self, after: i64) -> Option<i64> {
+        let LocalTime(next) =
+            self.times.cron.find_next_occurrence(&LocalTime(after), false).ok()?;
+        Some(next)
     }
 
     /// Describes the settings, as in `30 2 * * 1-5 in Europe/Berlin, with a grace of 1h`.

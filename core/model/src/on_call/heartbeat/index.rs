@@ -6,7 +6,7 @@ use core::time::Duration;
 use campana_labels::{Labels, Matchers, index::Lists};
 
 use super::{ALERT_NAME, Heartbeat, expected::ExpectedLabels, sender};
-use crate::on_call::job_result::{Failure, JobReport, Outcome};
+use crate::on_call::job_result::{Failure, FailureReason, JobReport, Outcome, output};
 
 /// The heartbeats of a configuration, indexed by their matchers and expected labels.
 #[derive(Clone, Debug, Default)]
@@ -122,13 +122,13 @@ impl Heartbeats {
     /// has done what it was sent for.
     pub fn fault(&self, judgement: &Judgement, has_cleared: bool) -> Option<String> {
         let effect = match &judgement.outcome {
-            Outcome::Failure(Failure::Unreadable(reason)) => {
+            Outcome::Failure(Failure { reason: FailureReason::Unreadable(reason), .. }) => {
                 return Some(format!(
                     "the report is unreadable, and has raised the alert: {reason}"
                 ));
             }
             _ if has_cleared || !judgement.selected.is_empty() => return None,
-            Outcome::Failure(Failure::Reported(_)) => "the failure has raised an alert, but it",
+            Outcome::Failure(_) => "the failure has raised an alert, but it",
             Outcome::Beat | Outcome::Nothing => "the beat",
         };
         Some(format!(
@@ -163,7 +163,12 @@ impl Heartbeats {
             false => expected.select(labels),
         };
         let is_unlisted = selected.is_empty() || heartbeat.expect.is_empty() && !sender.is_empty();
-        let outcome = report.outcome(&query, &heartbeat.texts, heartbeat.is_switch());
+        let mut outcome = report.outcome(&query, &heartbeat.texts, heartbeat.is_switch());
+        if let (Outcome::Failure(failure), Some(body)) = (&mut outcome, &report.body)
+            && heartbeat.includes_output
+        {
+            failure.output = output::end_of(&body.bytes);
+        }
         Some(Judgement { first, selected, sender, is_unlisted, outcome })
     }
 }

@@ -29,7 +29,7 @@ pub fn other_senders() -> Labels {
 }
 
 /// Returns the labels of a sender, of a bounded size.
-pub(super) fn bounded<'a>(pairs: impl Iterator<Item = (&'a str, &'a str)>) -> Labels {
+pub fn bounded<'a>(pairs: impl Iterator<Item = (&'a str, &'a str)>) -> Labels {
     let bounded = |value: &str| -> String {
         if value.len() <= SENDER_VALUE_BYTES_MAX {
             return value.into();

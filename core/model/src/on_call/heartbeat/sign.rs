@@ -51,6 +51,15 @@ impl Sign {
         }
     }
 
+    /// Returns the sign that is left when a failure is cleared without a beat. If the job has never
+    /// sent one, its first failure stands for the time of the configuration.
+    pub const fn without_failure(&self) -> Self {
+        match *self {
+            Self::Beat(at) | Self::Failed { beat: Some(at), .. } => Self::Beat(at),
+            Self::Configured(at) | Self::Failed { since: at, .. } => Self::Configured(at),
+        }
+    }
+
     /// Moves a time that is in the future to `now`.
     pub fn at_most(&self, now: Timestamp) -> Self {
         match self.clone() {
@@ -71,8 +80,10 @@ impl Sign {
             // A member that joins later must not delay the first timeout.
             (Self::Configured(own), Self::Configured(theirs)) => Self::Configured(*own.min(theirs)),
             // The time of the configuration matters only until the job reports.
-            (Self::Configured(_), sign) | (sign, Self::Configured(_)) => sign.clone(),
-            // The last report says whether the job has failed.
+            (Self::Configured(_), Self::Beat(at)) | (Self::Beat(at), Self::Configured(_)) => {
+                Self::Beat(*at)
+            }
+            // The last report, or a later request to clear it, says whether the job has failed.
             (Self::Failed { .. }, _) | (_, Self::Failed { .. }) => {
                 if has_won {
                     other.after(self)
@@ -86,7 +97,9 @@ impl Sign {
     /// Completes a failure with an `earlier` sign that its member may not have known. The alert
     /// starts with the first failure that no beat has followed.
     fn after(&self, earlier: &Self) -> Self {
-        let Self::Failed { at, since, beat, failure } = self.clone() else { return self.clone() };
+        let Self::Failed { at, since, beat, failure } = self.clone() else {
+            return self.beat().or(earlier.beat()).map_or_else(|| self.clone(), Self::Beat);
+        };
         let beat = beat.max(earlier.beat());
         let earlier_since = if let Self::Failed { since, .. } = earlier { *since } else { since };
         let starts = [since, earlier_since].into_iter().filter(|start| Some(*start) > beat);
@@ -98,9 +111,11 @@ impl Sign {
         if let Content::Heartbeat(sign) = &record.content { Some(sign) } else { None }
     }
 
-    /// Returns the record. That of a beat replaces `old`.
+    /// Returns the record. That of a beat replaces `old`, and any replaces a failure.
     pub fn to_record(&self, now: Timestamp, old: Option<&Record>) -> Record {
+        let cleared = old.filter(|old| Self::of(old).is_some_and(Self::is_failure));
         let timestamp = match *self {
+            Self::Configured(_) if let Some(old) = cleared => next(old.timestamp),
             Self::Beat(at) | Self::Failed { at, .. } => {
                 old.map_or(at, |old| at.max(next(old.timestamp)))
             }

@@ -3,14 +3,14 @@
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use campana_base::time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis};
-use campana_labels::Labels;
+use campana_labels::{Labels, job_output::OUTPUT_ANNOTATION};
 
 use super::{
-    Heartbeat, Period,
+    Awaited, Heartbeat, OwnExpectation, Period,
     sender::{SenderFailure, other_senders},
     sign::Sign,
 };
-use crate::on_call::job_result::Failure;
+use crate::on_call::job_result::{Failure, FailureReason};
 
 /// What the summary of an alert says if no beat has come, as opposed to a report.
 pub const IS_MISSING: &str = "is missing";
@@ -24,6 +24,8 @@ pub struct HeartbeatStatus {
     pub is_missing: bool,
     /// The last beat or failure report, or else the time of the first configuration.
     pub last: Sign,
+    /// What has to follow the last beat.
+    pub expectation: OwnExpectation,
     /// The end of the grace period after a start.
     pub not_before: Timestamp,
     /// The unlisted senders that have failed. Only the first heartbeat of a name has them.
@@ -47,10 +49,12 @@ impl HeartbeatStatus {
 
     /// Returns when the next beat is or was late, or when the job first failed: the alert's start.
     pub fn timeout_at(&self) -> Timestamp {
-        match self.last {
-            Sign::Configured(at) => self.heartbeat.period.first_deadline(at),
-            Sign::Beat(at) => self.heartbeat.period.deadline_after(at),
-            Sign::Failed { since, .. } => since,
+        let tolerance = self.heartbeat.period.tolerance();
+        match (&self.last, self.expectation.get().awaited) {
+            (Sign::Failed { since, .. }, _) => *since,
+            (_, Awaited::Overdue { since, .. }) => since,
+            (_, Awaited::Run { at, .. }) => at + tolerance,
+            (last, Awaited::Nothing | Awaited::Timeout(_)) => last.at() + tolerance,
         }
     }
 
@@ -94,7 +98,8 @@ impl HeartbeatStatus {
             Sign::Beat(at) => utc_millis(*at),
             Sign::Failed { at, failure, .. } => {
                 let (event, description) = describe(failure, *at);
-                return annotations(heartbeat, &heartbeat.expect, &event, &description);
+                let own = annotations(heartbeat, &heartbeat.expect, &event, &description);
+                return with_output(heartbeat, own, failure);
             }
         };
         let period = match &heartbeat.period {
@@ -114,36 +119,42 @@ impl FailedSender {
     pub fn annotations(&self, heartbeat: &Heartbeat) -> Labels {
         let SenderFailure { sender, at, failure, .. } = &*self.report;
         let (event, description) = describe(failure, *at);
-        let mut success = format!("POST /api/v2/heartbeats/{}/0", heartbeat.name);
-        if let Some(text) = heartbeat.texts.success.first() {
-            success += &format!(" with the body {text}");
-        }
+        let name = &heartbeat.name;
         let advice = if sender.is_empty() {
             "It named no sender, so any success resolves this alert.".into()
         } else if *sender == other_senders() {
             format!(
-                "Too many senders have failed, and this alert stands for the rest. To resolve \
-                 them all, send a success that names no sender: {success}"
+                "Too many senders have failed, and this alert stands for the rest. To resolve it, \
+                 clear the failure on the status page, or run: campanactl heartbeat clear {name} \
+                 senders=others"
             )
         } else {
-            format!(
-                "The next success of this sender resolves the alert. If the sender is gone, send \
-                 a success that names no sender: {success}"
-            )
+            "The next success of this sender resolves the alert. If the sender is gone, clear its \
+             failure on the status page, or with campanactl heartbeat clear."
+                .into()
         };
-        annotations(heartbeat, sender, &event, &format!("{description} {advice}"))
+        let own = annotations(heartbeat, sender, &event, &format!("{description} {advice}"));
+        with_output(heartbeat, own, failure)
     }
+}
+
+/// Adds the output of a failure, unless `include_output` has been removed since the report.
+fn with_output(heartbeat: &Heartbeat, annotations: Labels, failure: &Failure) -> Labels {
+    if !heartbeat.includes_output || failure.output.is_empty() {
+        return annotations;
+    }
+    Labels::from_pairs(annotations.iter().chain([(OUTPUT_ANNOTATION, &*failure.output)]))
 }
 
 /// Returns the end of the summary of a failure, and its description.
 fn describe(failure: &Failure, at: Timestamp) -> (String, String) {
     let at = utc_millis(at);
-    match failure {
-        Failure::Reported(result) => {
+    match &failure.reason {
+        FailureReason::Reported(result) => {
             let result = if result.is_empty() { String::new() } else { format!(": {result}") };
             (format!("has failed{result}"), format!("The job reported a failure at {at}{result}."))
         }
-        Failure::Unreadable(reason) => (
+        FailureReason::Unreadable(reason) => (
             "has sent an unreadable report".into(),
             format!("The report at {at} is unreadable: {reason}."),
         ),

@@ -8,12 +8,12 @@ use super::*;
 use crate::{
     interval::parse_location,
     nflog::{Entry, Value},
-    on_call::{job_result::Failure, record::Record},
+    on_call::{job_result::FailureReason, record::Record},
 };
 
 const AT: Timestamp = Timestamp::from_parts(1_800_000_000, 5);
 
-fn heartbeat(expect: Labels) -> Heartbeat {
+pub(super) fn heartbeat(expect: Labels) -> Heartbeat {
     Heartbeat {
         name: "job".into(),
         matchers: Matchers::default(),
@@ -22,6 +22,7 @@ fn heartbeat(expect: Labels) -> Heartbeat {
         alert_labels: Labels::empty(),
         annotations: Labels::empty(),
         texts: ResultTexts::default(),
+        includes_output: false,
     }
 }
 
@@ -36,7 +37,7 @@ fn the_samples_of_format_1_are_written_and_read() {
         &*heartbeat(Labels::from_pairs([("a", "b")])).id().encode().integration,
         "608891b6a4fd3588"
     );
-    let failure = Failure::Reported("".into());
+    let failure = FailureReason::Reported("".into()).into();
     for (sign, field, timestamp) in [
         (Sign::Beat(AT), "beat", AT),
         (Sign::Failed { at: AT, since: AT, beat: None, failure }, "failed", AT),
@@ -63,7 +64,18 @@ fn the_next_times_of_a_schedule_are_those_of_cron() {
         ("30 2 * * *", spring, ["03-28T01:00", "03-29T00:30", "03-30T00:30"]),
         ("10,40 2,3 * * *", spring, ["03-28T01:00", "03-28T01:10", "03-28T01:40"]),
         ("30 2 * * *", autumn, ["10-31T00:30", "11-01T01:30", "11-02T01:30"]),
-        ("*/30 * * * *", autumn, ["10-31T00:30", "10-31T02:00", "10-31T02:30"]),
+        ("*/30 * * * *", autumn, ["10-31T00:30", "10-31T01:00", "10-31T01:30"]),
+        ("15 */2 * * *", spring, ["03-28T02:15", "03-28T04:15", "03-28T06:15"]),
+        ("@hourly", autumn, ["10-31T01:00", "10-31T02:00", "10-31T03:00"]),
+        ("0/30 1-3 * * *", autumn, ["10-31T00:30", "10-31T02:00", "10-31T02:30"]),
+        ("@daily", spring, ["03-28T22:00", "03-29T22:00", "03-30T22:00"]),
+        ("@midnight", spring, ["03-28T22:00", "03-29T22:00", "03-30T22:00"]),
+        ("@weekly", spring, ["04-03T22:00", "04-10T22:00", "04-17T22:00"]),
+        ("@monthly", spring, ["03-31T22:00", "04-30T22:00", "05-31T22:00"]),
+        ("@yearly", spring, ["12-31T23:00"; 3]),
+        ("@annually", spring, ["12-31T23:00"; 3]),
+        ("5/20 12 * * *", spring, ["03-28T10:05", "03-28T10:25", "03-28T10:45"]),
+        ("0 12 ? April Monday-tuesday", spring, ["04-05T10:00", "04-06T10:00", "04-12T10:00"]),
         ("30 2 * * *", autumn + 4000, ["11-01T01:30", "11-02T01:30", "11-03T01:30"]),
         ("0 12 * * fri-sun", spring, ["03-28T10:00", "04-02T10:00", "04-03T10:00"]),
         ("0 12 * * 7", spring, ["03-28T10:00", "04-04T10:00", "04-11T10:00"]),

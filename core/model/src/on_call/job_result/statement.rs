@@ -21,8 +21,13 @@ const STATUS_NAMES: &str = "status statuscode state result parsedresult";
 /// The length of the longest name or word, with its separators.
 const NAME_BYTES_MAX: usize = 22;
 
-/// Maximum bytes of a value that an alert quotes. A longer one may be the output of the job.
+/// Maximum bytes of a path segment or a label's name that an alert quotes.
 const QUOTED_BYTES_MAX: usize = 64;
+
+/// Maximum words and characters of an unknown result that an alert quotes. Any other text may be
+/// the output of the job, with its secrets.
+const UNKNOWN_WORDS_MAX: usize = 3;
+const UNKNOWN_CHARS_MAX: usize = 32;
 
 const SUCCESSES: &str = "success succeeded ok up true yes healthy resolved operational complete \
     completed finished warning";
@@ -110,8 +115,8 @@ impl Statements {
     pub fn add_field(&mut self, name: &str, value: &str) {
         let Some(kind) = FieldKind::of(name) else { return };
         let value = value.trim().trim_matches(['"', '\'']);
-        let statement =
-            Statement { claim: kind.read(value), text: format!("{name}={}", quoted(value)) };
+        let text = format!("{name}={}", quoted_result(value));
+        let statement = Statement { claim: kind.read(value), text };
         match kind {
             FieldKind::Service => keep_stronger(&mut self.service_result, statement),
             FieldKind::Exit | FieldKind::Flag | FieldKind::Http | FieldKind::Status => {
@@ -178,11 +183,7 @@ impl FieldKind {
         if value.is_empty() && matches!(self, Self::Exit | Self::Service | Self::Http) {
             return Claim::Failure;
         }
-        // An HTTP status may come with its reason phrase.
-        let code = match value.split_once(' ') {
-            Some((code, _)) if code.len() == 3 => code,
-            _ => value,
-        };
+        let code = without_reason_phrase(value);
         let Some(number) = code.parse::<f64>().ok().filter(|number| number.is_finite()) else {
             return of_word(value);
         };
@@ -195,6 +196,14 @@ impl FieldKind {
             Self::Service | Self::Status => is_zero || is_2xx,
         };
         if has_succeeded { Claim::Success } else { Claim::Failure }
+    }
+}
+
+/// Returns the code of an HTTP status that comes with its reason phrase, or else the whole value.
+fn without_reason_phrase(value: &str) -> &str {
+    match value.split_once(' ') {
+        Some((code, _)) if code.len() == 3 => code,
+        _ => value,
     }
 }
 
@@ -228,7 +237,31 @@ pub(super) fn is_among(words: &str, word: &str) -> bool {
     words.split(' ').any(|known| known.eq_ignore_ascii_case(word))
 }
 
-/// Quotes a short value, and leaves out any other.
+/// Returns whether a text from a body is a few plain words, which are unlikely to be a secret.
+pub fn is_quotable(text: &str) -> bool {
+    text.chars().nth(UNKNOWN_CHARS_MAX).is_none()
+        && text.split_whitespace().count() <= UNKNOWN_WORDS_MAX
+        && text.chars().all(|character| character == ' ' || character.is_alphabetic())
+}
+
+/// Quotes the value of a result field if it is a status, a known word or [quotable](is_quotable).
+fn quoted_result(value: &str) -> String {
+    let code = without_reason_phrase(value);
+    // An exit status of Windows has 32 bits.
+    let is_status =
+        code.len() <= 11 && (code.parse::<i32>().is_ok() || code.parse::<u32>().is_ok());
+    let is_word = match value.split_once("RTMIN") {
+        Some((_, offset)) => is_signal(value) && offset.trim().parse::<u8>().is_ok(),
+        None => of_word(value) != Claim::Unknown,
+    };
+    match (is_status, is_word || is_quotable(value)) {
+        (true, _) => format!("{code:?}"),
+        (false, true) => format!("{value:?}"),
+        (false, false) => format!("(a text of {} bytes)", value.len()),
+    }
+}
+
+/// Quotes a short part of a URL, and leaves out any other.
 pub(super) fn quoted(value: &str) -> String {
     if value.len() > QUOTED_BYTES_MAX || value.contains('\n') {
         return format!("(a text of {} bytes)", value.len());

@@ -116,12 +116,32 @@ fn a_repeated_failure_is_read_and_written() {
     let times = [("failed", 1), ("failed-again", 2)];
     let [since, at] = [1, 2].map(Timestamp::from_nanos);
     for (texts, failure) in [
-        (&[][..], Failure::Reported("".into())),
-        (&[("result", "exit status 3")], Failure::Reported("exit status 3".into())),
-        (&[("unreadable", "why")], Failure::Unreadable("why".into())),
+        (&[][..], FailureReason::Reported("".into()).into()),
+        (&[("result", "exit status 3")], FailureReason::Reported("exit status 3".into()).into()),
+        (
+            &[("output", "full")],
+            Failure { reason: FailureReason::Reported("".into()), output: "full".into() },
+        ),
+        (&[("unreadable", "why")], FailureReason::Unreadable("why".into()).into()),
     ] {
         let expected = Content::Heartbeat(Sign::Failed { at, since, beat: None, failure });
         assert_eq!(read("campana/heartbeat", "-", &times, texts), expected);
+    }
+}
+
+#[test]
+fn an_expectation_is_read_and_written() {
+    let [since, after, at] = [1, 2, 3].map(Timestamp::from_nanos);
+    for (times, texts, awaited) in [
+        (&[][..], &[][..], Awaited::Nothing),
+        (&[], &[("timeout", "0000000000000010")], Awaited::Timeout(Duration::from_nanos(16))),
+        (&[("after", 2), ("run", 3)], &[], Awaited::Run { after, at }),
+        (&[("after", 2), ("overdue", 3)], &[], Awaited::Overdue { after, since: at }),
+    ] {
+        let times = [times, &[("since", 1)]].concat();
+        let texts = [texts, &[("rules", "000000000000000a")]].concat();
+        let content = read("campana/heartbeat-expectation", "-", &times, &texts);
+        assert_eq!(content, Content::Expectation(Expectation { rules: 10, since, awaited }));
     }
 }
 
@@ -133,7 +153,7 @@ fn the_failure_and_the_success_of_a_sender_are_read_and_written() {
         sender: Labels::from_pairs([("instance", "db1")]),
         since: Timestamp::from_nanos(1),
         at: Timestamp::from_nanos(2),
-        failure: Failure::Reported("exit status 3".into()),
+        failure: FailureReason::Reported("exit status 3".into()).into(),
     };
     let content = read(kind, hash, &[("failed", 1), ("failed-again", 2)], &texts);
     assert_eq!(content, Content::Sender(Some(expected.into())));

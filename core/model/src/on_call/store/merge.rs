@@ -169,10 +169,11 @@ fn join(now: Timestamp, own: &Record, theirs: &Record, downtime: &Range<Timestam
             merged(Content::HandPage(Arc::new(own.merge(other))))
         }
         // Each version replaces the whole record, or one of the two is unreadable. The engine
-        // merges the signs of its heartbeats itself, with `Sign::merge`.
+        // merges the signs and expectations of its heartbeats itself.
         (
             Content::Acknowledgement(_)
             | Content::AcknowledgedFiring(_)
+            | Content::Expectation(_)
             | Content::Handoff(..)
             | Content::HandPage(_)
             | Content::Heartbeat(_)

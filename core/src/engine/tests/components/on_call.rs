@@ -74,6 +74,8 @@ fn the_heartbeat_monitor_raises_an_alert_one_timeout_after_the_last_beat() {
         (state("heartbeats: [{name: job, timeout: 1m}]"), OnCallStore::default());
     let mut on_call = OnCall::default();
     on_call.start(&state.lend(at(0)), &mut records);
+    // The first timer stores what the heartbeat awaits.
+    on_call.check_heartbeats(&state.lend(at(0)), &mut records, true, 10).expect("due");
     let report = JobReport::of_labels("job".into(), &Labels::empty());
     let beat = state.config().extensions().heartbeats.judge(&report).expect("it is known");
     let mut posts = AlertBatch::new();

@@ -3,16 +3,13 @@
 use alloc::{collections::BTreeMap, format, string::String};
 
 use campana_labels::Labels;
-use campana_model::on_call::job_result::{Claim, Statement, Statements};
+use campana_model::on_call::job_result::{Claim, Statement, Statements, is_quotable};
 
 use super::member;
 
 /// The fields that any of the formats reads.
 const NAMES: [&str; 9] =
     ["heartbeat", "monitor", "msg", "Data", "message", "receiver", "alerts", "status", "groupKey"];
-
-/// Maximum characters of a monitor's name in an alert.
-const MONITOR_CHARS_MAX: usize = 100;
 
 /// The last value of each of the [`NAMES`] in a request.
 #[derive(Default)]
@@ -66,9 +63,9 @@ fn uptime_kuma(fields: &VendorFields, statements: &mut Statements) -> Option<Sen
         _ => fields.get("msg").is_some_and(is_notice).then_some(Claim::Notice),
     };
     let name = of_monitor("name");
-    let text = name.as_ref().map_or_else(
+    let text = name.as_ref().filter(|name| is_quotable(name)).map_or_else(
         || "the monitor is down".into(),
-        |name| format!("the monitor \"{name:.MONITOR_CHARS_MAX$}\" is down"),
+        |name| format!("the monitor \"{name}\" is down"),
     );
     statements.add(Statement { claim: claim?, text });
     // A name can change between a failure and its recovery, and two monitors can share one.

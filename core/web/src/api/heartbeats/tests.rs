@@ -7,7 +7,7 @@ use campana_labels::Matchers;
 use campana_model::on_call::{
     Heartbeat, Heartbeats,
     heartbeat::Judgement,
-    job_result::{self, Outcome, REPORT_BODY_MAX, ResultTexts},
+    job_result::{FailureReason, Outcome, REPORT_BODY_MAX, ResultTexts},
 };
 
 use self::Verdict::{Beat, Failure, Nothing, Unreadable};
@@ -29,8 +29,10 @@ impl Verdict {
     const fn of(outcome: &Outcome) -> Self {
         match outcome {
             Outcome::Beat => Beat,
-            Outcome::Failure(job_result::Failure::Reported(_)) => Failure,
-            Outcome::Failure(job_result::Failure::Unreadable(_)) => Unreadable,
+            Outcome::Failure(failure) => match failure.reason {
+                FailureReason::Reported(_) => Failure,
+                FailureReason::Unreadable(_) => Unreadable,
+            },
             Outcome::Nothing => Nothing,
         }
     }
@@ -45,6 +47,7 @@ fn heartbeat(period: Period) -> Heartbeat {
         alert_labels: Labels::empty(),
         annotations: Labels::empty(),
         texts: ResultTexts::default(),
+        includes_output: false,
     }
 }
 
@@ -199,14 +202,23 @@ fn a_failure_names_its_result_or_its_fix_but_no_output() {
         ("?repo=/secret/1", "", &["/1 at the end of \"repo\"", "%2F"]),
         ("", r#"{"log": "secret"}"#, &["JSON", "job/0"]),
         ("", &output, &["status=(a text of 139 bytes)"]),
+        ("", r#"{"status": "disk is full"}"#, &["status=\"disk is full\""]),
+        ("", r#"{"status": "it is a secret"}"#, &["status=(a text of 14 bytes)"]),
+        ("", r#"{"status": "secretsecretsecretsecretsecretxyz"}"#, &["(a text of 33 bytes)"]),
+        ("", r#"{"status": "app:secret@db"}"#, &["(a text of 13 bytes)"]),
+        ("", r#"{"result": {"token": "secret"}}"#, &["result=(a text of 19 bytes)"]),
+        ("", r#"{"status": "500 secret"}"#, &["status=\"500\""]),
+        ("", r#"{"status": 4111111111111111}"#, &["(a text of 16 bytes)"]),
+        ("", "EXIT_STATUS=RTMIN-secret", &["(a text of 12 bytes)"]),
+        ("", "A=1\nEXIT_STATUS=RTMIN+3", &["\"RTMIN+3\""]),
+        ("", "SERVICE_RESULT=start-limit-hit", &["\"start-limit-hit\""]),
+        ("", r#"{"heartbeat": {"status": 0}, "monitor": {"name": "Shop"}}"#, &["\"Shop\" is down"]),
+        ("", r#"{"heartbeat": {"status": 0}, "monitor": {"name": "a:secret@b"}}"#, &["is down"]),
     ] {
         let outcome = judgement(&indexed([heartbeat(TIMEOUT)]), target, body.as_bytes()).outcome;
-        let Outcome::Failure(
-            job_result::Failure::Reported(text) | job_result::Failure::Unreadable(text),
-        ) = outcome
-        else {
-            panic!("{target} {body}: {outcome:?}")
-        };
+        let Outcome::Failure(failure) = outcome else { panic!("{target} {body}: {outcome:?}") };
+        assert_eq!(&*failure.output, "");
+        let (FailureReason::Reported(text) | FailureReason::Unreadable(text)) = failure.reason;
         assert!(parts.iter().all(|part| text.contains(part)) && !text.contains("secret"), "{text}");
     }
 }
