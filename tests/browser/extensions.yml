@@ -3,6 +3,7 @@ escalations:
   - receiver: on-call
     matchers: [alertname=~"FormTake|LinkTake|EnterTake"]
     steps: [{after: 2h, receiver: platform}]
+heartbeats: [{name: enter-job}]
 people:
   - {name: ann, via: {push: platform}}
   - {name: bob, via: {push: platform}}

@@ -68,6 +68,7 @@ const FORMS = {
     },
   ],
   "hand_pages/resolve.rs": [{ form: "#resolve", path: "/?q=EnterPage", reach: follow("a:text('Resolve…')") }],
+  "heartbeats.rs": [{ form: "#heartbeats form", path: "/status" }],
   "history.rs": [
     { form: "#search", path: "/history?q=EnterTake", sends: /^GET \/history\?range=day&q=EnterTake$/ },
     { form: "form.pop", path: "/history?q=EnterTake", sends: /^GET \/history\?q=EnterTake&from=[^&]*&to=[^&]*$/ },
@@ -166,6 +167,7 @@ export const forms = {
       summary: "EnterPage",
       createdBy: "ann",
     });
+    await fetch(`${url}/api/v2/heartbeats/enter-job/1`, { method: "POST" });
     const { page, close } = await open(browser);
     // With a listener, the browser shows no file dialog.
     page.on("filechooser", () => {});
@@ -180,6 +182,9 @@ export const forms = {
     }
     await fetch(`${url}/api/v2/overrides/${overrideID}`, { method: "DELETE" });
     await fetch(`${url}/api/v2/pages/${pageID}`, { method: "DELETE" });
+    await page.goto(`${url}/status`);
+    await page.click("#heartbeats button:text-is('Clear')");
+    await page.locator("#heartbeats :text('no report yet')").waitFor();
     assert.ok(!failures.length, failures.join("\n"));
     await close();
   },

@@ -24,6 +24,7 @@ mod http_client;
 mod incident;
 mod input;
 mod interop;
+mod job_failures;
 mod job_status;
 mod local_zone;
 mod mail;

@@ -1,8 +1,18 @@
 //! The recipes of `docs/SENDERS.md` for other programs, replayed as those programs send them.
 
-use std::{collections::BTreeSet, fs, path::Path, process::Command};
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::Path,
+    process::Command,
+    thread,
+    time::{Duration, Instant},
+};
 
-use campana_tests::drivers::{Launcher, Output, Program, built_program};
+use campana_tests::{
+    drivers::{Launcher, Output, Program, built_program},
+    mock,
+};
 use campana_yaml::Node;
 
 /// Returns the code block in a language that contains `text`.
@@ -77,6 +87,32 @@ fn each_endpoint_of_gatus_has_its_own_alert() {
             assert_eq!(firing(&server, &["group", "endpoint"]), expected, "{path}");
         }
     }
+}
+
+#[test]
+fn the_template_for_slack_shows_the_output_of_a_job() {
+    let directory = campana_tests::tempdir();
+    let slack = mock::Server::start(mock::Tls::None, |_| mock::response("200 OK", "", "ok"));
+    let url = format!("api_url: http://{}/", slack.address());
+    let receivers =
+        block("yaml", "slack_configs").replace("api_url_file: /etc/campana/slack-url", &url);
+    let extensions = directory.path().join("extensions.yml");
+    fs::write(&extensions, block("yaml", "include_output")).expect("the directory is writable");
+    let server = Launcher::new(&built_program("campana"), &directory)
+        .config(&format!("route: {{receiver: jobs, group_wait: 0s}}\n{receivers}"))
+        .path("--config.extensions-file", &extensions)
+        .start();
+    server
+        .request("POST", "/api/v2/heartbeats/backup/2", b"``` <!here>\nfull")
+        .expect("a response");
+    let end = Instant::now() + Duration::from_secs(60);
+    while slack.received().is_empty() {
+        assert!(Instant::now() < end, "Slack has got nothing");
+        thread::sleep(Duration::from_millis(20));
+    }
+    let body: serde_json::Value = serde_json::from_str(&slack.received()[0].body).expect("JSON");
+    let expected = "Heartbeat backup has failed: exit status 2\n```''' &lt;!here&gt;\nfull```\n";
+    assert_eq!(body["attachments"][0]["text"], expected);
 }
 
 #[test]

@@ -1,7 +1,11 @@
 //! Heartbeats (docs/ON-CALL.md).
 
+mod edits;
+mod excused;
+mod failures;
 mod planned;
 mod senders;
+mod story;
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -282,7 +286,8 @@ fn frequent_posts_are_written_four_times_per_timeout_and_the_last_one_is_kept() 
         test.until(second);
         test.post(0, "Watchdog/a", 0.0, HOUR);
         let log = test.fleet.world.node(test.fleet.host(0)).expect("it runs").on_call_records();
-        records.extend(log.iter().map(|(_, entry)| entry.timestamp));
+        let beats = log.iter().filter(|(key, _)| *key.group_key == *"campana/heartbeat");
+        records.extend(beats.map(|(_, entry)| entry.timestamp));
     }
     assert_eq!(records.len(), 4);
     test.fleet.world.stop(test.fleet.host(0)).expect("it stops");

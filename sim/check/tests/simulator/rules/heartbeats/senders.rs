@@ -11,6 +11,12 @@ fn report(test: &mut Test, member: usize, rest: &str) -> u16 {
     status
 }
 
+/// Clears failures, and returns their number.
+fn clear(test: &mut Test, query: &str) -> u64 {
+    let (_, body) = call(test, 0, "DELETE", &format!("/api/v2/heartbeat-failures/job{query}"));
+    body["cleared"].as_u64().expect("a number")
+}
+
 /// Returns the `instance` of each firing alert, or `-` if it has none, sorted.
 fn failed(test: &mut Test, member: usize) -> String {
     let alerts = missing(test, member);
@@ -44,7 +50,7 @@ fn without_expect_the_instance_is_the_sender() {
             ("/start?instance=a", 200, "- a b"),
             ("?instance=a/0", 200, "b"),
             ("/1?instance=a", 200, "a b"),
-            ("/0", 200, ""),
+            ("/0", 200, "a b"),
         ],
     );
 }
@@ -61,13 +67,14 @@ fn a_sender_that_expect_lacks_has_its_own_alert() {
             ("/0?instance=d", 400, "a c"),
             ("/0?instance=c", 200, "a"),
             ("/1?instance=d", 400, "a d"),
-            ("/0", 200, "a"),
-            ("/0", 400, "a"),
+            ("/1", 400, "- a d"),
+            ("/0", 200, "a d"),
+            ("/0", 400, "a d"),
         ],
     );
     assert_steps(
         "{name: job, expect: [{instance: a}]}",
-        &[("/1", 200, "a"), ("/1?instance=c", 400, "a c"), ("/0", 200, "a"), ("/0", 200, "")],
+        &[("/1", 200, "a"), ("/1?instance=c", 400, "a c"), ("/0", 200, "c")],
     );
 }
 
@@ -96,7 +103,7 @@ fn the_alert_of_a_sender_says_what_happened_and_keeps_the_configured_labels() {
     assert_eq!((&alert["labels"], &alert["annotations"]["runbook_url"]), (&labels, &json!("wiki")));
     let summary = r#"Backup - Heartbeat job of {instance="db1"} has failed: exit status 3"#;
     assert_eq!(alert["annotations"]["summary"], summary);
-    assert!(alert["annotations"]["description"].to_string().contains("/api/v2/heartbeats/job/0"));
+    assert!(alert["annotations"]["description"].to_string().contains("heartbeat clear"));
     assert!(test.get("/api/v2/heartbeats").contains(r#""state":"missing""#));
     assert!(test.get("/metrics").contains("campana_heartbeat_missing{heartbeat=\"job\"} 1\n"));
     assert!(test.get("/status").contains("db1&quot;} failed for"));
@@ -115,8 +122,11 @@ fn the_senders_beyond_100_share_one_alert() {
     test.until(2.0);
     assert_eq!(missing(&mut test, 0).len(), 100);
     beat(&mut test, 0, "job/0");
-    test.until(3.0);
-    assert_eq!(failed(&mut test, 0), "");
+    for (query, cleared, left) in [("?senders=others", 1, 99), ("", 99, 0)] {
+        assert_eq!(clear(&mut test, query), cleared);
+        test.fleet.run(1.0);
+        assert_eq!(missing(&mut test, 0).len(), left);
+    }
 }
 
 #[test]
@@ -126,12 +136,12 @@ fn senders_with_ever_new_names_leave_a_bounded_number_of_records() {
         test.fleet.world.node(test.fleet.host(0)).expect("it runs").on_call_records().len()
     };
     (0..150).for_each(|pod| beat(&mut test, 0, &format!("job/0?instance=ok{pod}")));
-    assert_eq!(records(&test), 100 + 1, "the senders and the heartbeat");
+    assert_eq!(records(&test), 100 + 2, "the senders, the heartbeat and its expectation");
     for pod in 0..950 {
         beat(&mut test, 0, &format!("job/1?instance=bad{pod}"));
-        beat(&mut test, 0, "job/0");
+        clear(&mut test, "");
     }
-    assert_eq!(records(&test), 1000 + 2, "also the rest");
+    assert_eq!(records(&test), 1000 + 3, "also the rest");
 }
 
 #[test]
