@@ -97,7 +97,8 @@ const fn is_read_by_replay(id: &Id) -> bool {
         | Id::ManualEscalation(_)
         | Id::Override(_)
         | Id::HandPage(_) => true,
-        Id::Handoff(_)
+        Id::Expectation(..)
+        | Id::Handoff(_)
         | Id::Message(_)
         | Id::Notice(..)
         | Id::Responder(..)
@@ -474,6 +475,7 @@ impl OnCallStore {
                     Id::ShortenedSilence(_) => has_removed_silence.set(true),
                     // These have no index.
                     Id::Count(..)
+                    | Id::Expectation(..)
                     | Id::Handoff(_)
                     | Id::Heartbeat(..)
                     | Id::ListStart(..)
@@ -518,6 +520,7 @@ impl OnCallStore {
             Content::Acknowledgement(_)
             | Content::AcknowledgedFiring(_)
             | Content::Count(_)
+            | Content::Expectation(_)
             | Content::Handoff(..)
             | Content::Heartbeat(_)
             | Content::ListStart(_)

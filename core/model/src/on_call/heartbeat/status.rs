@@ -4,14 +4,14 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::ops::Range;
 
 use campana_base::time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis};
-use campana_labels::Labels;
+use campana_labels::{Labels, job_output::OUTPUT_ANNOTATION};
 
 use super::{
-    Heartbeat, Period,
+    Awaited, Heartbeat, OwnExpectation, Period, RunRules,
     sender::{SenderFailure, other_senders},
     sign::Sign,
 };
-use crate::on_call::job_result::Failure;
+use crate::on_call::job_result::{Failure, FailureReason};
 
 /// What the summary of an alert says if no beat has come, as opposed to a report.
 pub const IS_MISSING: &str = "is missing";
@@ -25,12 +25,35 @@ pub struct HeartbeatStatus {
     pub is_missing: bool,
     /// The last beat or failure report, or else the time of the first configuration.
     pub last: Sign,
+    /// What has to follow the last beat.
+    pub expectation: OwnExpectation,
     /// The end of the grace period after a start.
     pub not_before: Timestamp,
     /// The last time in which Alertmanager has run in campana's place, and taken no reports.
-    pub rollback: Range<Timestamp>,
+    pub rollback: Rollback,
     /// The unlisted senders that have failed. Only the first heartbeat of a name has them.
     pub failed_senders: Vec<FailedSender>,
+}
+
+/// What a rollback means for a heartbeat.
+#[derive(Clone, Debug)]
+pub struct Rollback {
+    period: Range<Timestamp>,
+    /// From when the first beat after the period is late.
+    next_deadline: Timestamp,
+}
+
+impl Rollback {
+    /// Returns what a rollback during a `period` means under these `rules`.
+    pub fn new(rules: RunRules<'_>, period: Range<Timestamp>) -> Self {
+        let first = match &rules.heartbeat.period {
+            Period::Schedule(schedule) if !period.is_empty() => {
+                rules.next_due(schedule, period.end)
+            }
+            Period::Schedule(_) | Period::Switch | Period::Timeout(_) => period.end,
+        };
+        Self { next_deadline: first + rules.heartbeat.period.tolerance(), period }
+    }
 }
 
 /// An unlisted sender whose alert fires.
@@ -50,18 +73,17 @@ impl HeartbeatStatus {
 
     /// Returns when the next beat is or was late, or when the job first failed: the alert's start.
     pub fn timeout_at(&self) -> Timestamp {
-        let own = match self.last {
-            Sign::Configured(at) => self.heartbeat.period.first_deadline(at),
-            Sign::Beat(at) => self.heartbeat.period.deadline_after(at),
-            Sign::Failed { since, .. } => return since,
+        let tolerance = self.heartbeat.period.tolerance();
+        let own = match (&self.last, self.expectation.get().awaited) {
+            (Sign::Failed { since, .. }, _) => return *since,
+            (_, Awaited::Overdue { since, .. }) => since,
+            (_, Awaited::Run { at, .. }) => at + tolerance,
+            (last, Awaited::Nothing | Awaited::Timeout(_)) => last.at() + tolerance,
         };
         // A heartbeat that was not late at a rollback counts from the second migration.
-        let is_excused = self.rollback.start < own && self.last.at() < self.rollback.end;
-        if is_excused {
-            own.max(self.heartbeat.period.first_deadline(self.rollback.end))
-        } else {
-            own
-        }
+        let Rollback { period, next_deadline } = &self.rollback;
+        let is_excused = period.start < own && self.last.at() < period.end;
+        if is_excused { own.max(*next_deadline) } else { own }
     }
 
     /// Returns when the alert is raised unless a beat arrives: after the timeout, and not during
@@ -104,7 +126,8 @@ impl HeartbeatStatus {
             Sign::Beat(at) => utc_millis(*at),
             Sign::Failed { at, failure, .. } => {
                 let (event, description) = describe(failure, *at);
-                return annotations(heartbeat, &heartbeat.expect, &event, &description);
+                let own = annotations(heartbeat, &heartbeat.expect, &event, &description);
+                return with_output(heartbeat, own, failure);
             }
         };
         let period = match &heartbeat.period {
@@ -124,36 +147,42 @@ impl FailedSender {
     pub fn annotations(&self, heartbeat: &Heartbeat) -> Labels {
         let SenderFailure { sender, at, failure, .. } = &*self.report;
         let (event, description) = describe(failure, *at);
-        let mut success = format!("POST /api/v2/heartbeats/{}/0", heartbeat.name);
-        if let Some(text) = heartbeat.texts.success.first() {
-            success += &format!(" with the body {text}");
-        }
+        let name = &heartbeat.name;
         let advice = if sender.is_empty() {
             "It named no sender, so any success resolves this alert.".into()
         } else if *sender == other_senders() {
             format!(
-                "Too many senders have failed, and this alert stands for the rest. To resolve \
-                 them all, send a success that names no sender: {success}"
+                "Too many senders have failed, and this alert stands for the rest. To resolve it, \
+                 clear the failure on the status page, or run: campanactl heartbeat clear {name} \
+                 senders=others"
             )
         } else {
-            format!(
-                "The next success of this sender resolves the alert. If the sender is gone, send \
-                 a success that names no sender: {success}"
-            )
+            "The next success of this sender resolves the alert. If the sender is gone, clear its \
+             failure on the status page, or with campanactl heartbeat clear."
+                .into()
         };
-        annotations(heartbeat, sender, &event, &format!("{description} {advice}"))
+        let own = annotations(heartbeat, sender, &event, &format!("{description} {advice}"));
+        with_output(heartbeat, own, failure)
     }
+}
+
+/// Adds the output of a failure, unless `include_output` has been removed since the report.
+fn with_output(heartbeat: &Heartbeat, annotations: Labels, failure: &Failure) -> Labels {
+    if !heartbeat.includes_output || failure.output.is_empty() {
+        return annotations;
+    }
+    Labels::from_pairs(annotations.iter().chain([(OUTPUT_ANNOTATION, &*failure.output)]))
 }
 
 /// Returns the end of the summary of a failure, and its description.
 fn describe(failure: &Failure, at: Timestamp) -> (String, String) {
     let at = utc_millis(at);
-    match failure {
-        Failure::Reported(result) => {
+    match &failure.reason {
+        FailureReason::Reported(result) => {
             let result = if result.is_empty() { String::new() } else { format!(": {result}") };
             (format!("has failed{result}"), format!("The job reported a failure at {at}{result}."))
         }
-        Failure::Unreadable(reason) => (
+        FailureReason::Unreadable(reason) => (
             "has sent an unreadable report".into(),
             format!("The report at {at} is unreadable: {reason}."),
         ),
