@@ -654,6 +654,7 @@ impl Engine {
                 self.report_job(now, &JobReport::of_labels(name, &labels).with_path("start"))?
             }
             Request::ReportJob(report) => self.report_job(now, &report)?,
+            Request::ClearFailures { name, sender } => self.clear_failures(now, &name, &sender)?,
             Request::CreateOverride(draft) => self.create_override(now, &draft)?,
             Request::CreatePage(draft) => self.create_page(now, &draft)?,
             Request::ResolvePage(id) => self.resolve_page(now, &id, actor),

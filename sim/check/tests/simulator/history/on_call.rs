@@ -270,10 +270,16 @@ fn what_if_knows_schedules() {
     fleet.run(100.0 * 60.0);
     let (history, (_, until)) = history_of(&mut fleet, 0);
     let minutes = |count: u64| std::time::Duration::from_secs(60 * count);
+    // The window ends between the run at 11:00 and the end of its grace, so it mutes nothing.
+    let paused = &*format!(
+        "maintenance_windows: [{{name: w, matchers: [heartbeat=job], until: {}}}]\nheartbeats:",
+        fleet.stamp(fleet.world.now(), -45.0 * 60.0)
+    );
     for (change, expected) in [
         (("grace: 10m", "grace: 30m"), vec![Difference::Later(minutes(20))]),
         (("grace: 10m", "grace: 6m"), vec![Difference::New, Difference::Earlier(minutes(4))]),
         (("'0 * * * *'", "'0 10 * * *'"), vec![Difference::Lost]),
+        (("heartbeats:", paused), vec![Difference::Lost]),
         ((scheduled, "timeout: 70m"), vec![Difference::Later(minutes(8))]),
     ] {
         let report = what_if_of(&config, &history, until, change);
