@@ -26,8 +26,8 @@ use campana_model::{
     on_call::{
         Heartbeat, HeartbeatStatus, Heartbeats, OnCallStore, Period,
         heartbeat::{
-            ALERT_NAME, HEARTBEAT_GAP_DIVISOR, Judgement, NAME_LABEL, OwnExpectation, Rollback, RunRules,
-            Sign,
+            ALERT_NAME, HEARTBEAT_GAP_DIVISOR, Judgement, NAME_LABEL, OwnExpectation, Rollback,
+            RunRules, Sign,
         },
         job_result::{Failure, Outcome},
         record::{Id, ON_CALL_RETENTION, Record},

@@ -175,7 +175,8 @@ fn an_alert_that_resolves_undelivered_goes_on_until_one_entry_has_it() {
 
 #[test]
 fn an_entry_has_delivered_a_resolved_alert_if_one_of_its_integrations_has() {
-    let both = "- {name: both, webhook_configs: [{url: 'http://boss/'}, {url: 'http://ann-push/'}]}";
+    let both =
+        "- {name: both, webhook_configs: [{url: 'http://boss/'}, {url: 'http://ann-push/'}]}";
     let mut test = started(1, &[("[push, {after: 2m", "[both, {after: 2m"), (BOSS, both)]);
     test.break_hosts(&["ann-push"]);
     test.post_at(0.0, "A/a", 0.0, DAY);
