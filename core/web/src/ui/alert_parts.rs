@@ -35,15 +35,15 @@ pub(super) fn episode_link(
     episode: &Episode,
     until: Timestamp,
 ) -> String {
-    let alert = history.alerts[episode.alert as usize].0.fingerprint();
-    firing_link(cx, alert, episode.ended_at.map_or(until, Timestamp::from_micros))
+    let alert = history.labels(episode.alert).fingerprint();
+    firing_link(cx, alert, episode.ended_at.unwrap_or(until))
 }
 
 /// Says when a firing began and how long it lasted, by records that end at `until`.
 pub(super) fn period(cx: Context<'_>, episode: &Episode, until: Timestamp) -> Markup {
-    let start = Timestamp::from_micros(episode.starts_at);
+    let start = episode.starts_at;
     html! {
-        @match episode.ended_at.map(Timestamp::from_micros) {
+        @match episode.ended_at {
             Some(end) => { (cx.period(start, end)) ", " (brief(end.since(start))) },
             None if until < cx.now => { (cx.time(start)) ", still firing at " (cx.time(until)) },
             None => { (cx.time(start)) ", still firing" },
@@ -159,12 +159,10 @@ fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
     let from = cx.now - span;
     let history_filter =
         HistoryFilter { since: from, limit: usize::MAX, ..HistoryFilter::default() };
-    let at = Timestamp::from_micros;
-    // The method `problems` returns firings, unlike the field, which has the read errors.
-    let firings = history.problems(&history_filter);
+    let firings = history.episodes(&history_filter);
     let fired: Vec<(Timestamp, Timestamp)> = firings
         .iter()
-        .map(|firing| (at(firing.starts_at), firing.ended_at.map_or(cx.now, at)))
+        .map(|firing| (firing.starts_at, firing.ended_at.unwrap_or(cx.now)))
         .collect();
     let position = |at: Timestamp| at.since(from).as_secs_f64() / span.as_secs_f64() * 100.0;
     let all: Duration = fired.iter().map(|(from, until)| until.since(*from)).sum();
@@ -201,7 +199,7 @@ fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
 
 /// Lists the reasons why some history was not read.
 pub(super) fn read_error_list(history: &RecordedHistory) -> Markup {
-    let read_errors = &history.problems;
+    let read_errors = history.read_errors();
     html! { @for error in read_errors { p.error role="alert" { (error) } } }
 }
 
