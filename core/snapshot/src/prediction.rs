@@ -291,7 +291,7 @@ impl<'a> Prediction<'a> {
             })
         };
         let contacts = view.roster().contacts(&step.receiver, step.due_at);
-        let own = Some(&step.receiver).filter(|_| !step.is_first());
+        let own = (!step.is_first()).then_some(&step.receiver);
         let at_once = contacts.filter_map(|(delay, name)| delay.is_zero().then_some(name));
         let mut senders = at_once.chain(own).filter_map(|name| view.config.receiver(name));
         senders.any(|sender| !sender.integrations.is_empty())
