@@ -124,8 +124,10 @@ impl List<'_> {
         let Some(page) = self.pages(index).rfind(|sent| sent.response.is_success()) else { return };
         let group =
             facts.siblings(alert).map(|own| facts.anywhere(own, |state| &state.firing.kept.may));
-        let over = Times::from_iter(group).complement().next(page.at);
-        let waiting = Span::new(page.at, over + 2.0 * facts.tick() + facts.lateness());
+        // A shorter pause can pass before its resolution is sent.
+        let delay = 2.0 * facts.tick() + facts.lateness();
+        let over = Times::from_iter(group).complement().lasting(delay).next(page.at);
+        let waiting = Span::new(page.at, over + delay);
         let muted = facts.anywhere(alert, |state| &state.muted.may);
         if waiting.until < facts.schedule.end
             && facts.is_calm(waiting)
@@ -156,7 +158,9 @@ impl List<'_> {
             .minus(&state.warming.may)
             .minus(&state.acknowledged.may)
             .minus(&Times::from_iter(ends).widened(0.0, facts.tick()));
+        // An end that no flush has seen starts no list again.
         let firings = facts.anywhere(alert, |state| &state.firing.kept.may);
+        let firings = firings.widened(0.0, facts.tick() + skew);
         for (span, (shift, step)) in unattended
             .iter()
             .flat_map(|span| self.team.shifts(self.person).map(move |shift| (span, shift)))
