@@ -191,7 +191,7 @@ export const freshness = {
     await page.goto(url);
     await page.click("a.escalate");
     await page.click("#escalate button.main");
-    await see(page, "You escalated 1 alert.");
+    await see(page, "You escalated 1 alert to ");
     resume();
     await see(page, "not reached");
   }),

@@ -141,7 +141,7 @@ export const responder = {
     await inspect(page);
     await shoot(page, world, "other-team");
     await tap(/^Page \w+ \(on call\) now$/);
-    await see(page, "You paged shop-duty.");
+    await see(page, /^You paged \w+ \(on call\)\./);
     await page.getByRole("link", { name: "Page from gus to shop-duty" }).click();
     const resolve = page.url();
     assert.deepEqual([await listed("acknowledged"), await listed("unacknowledged")], [0, 2]);

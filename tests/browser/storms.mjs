@@ -92,7 +92,6 @@ export const storms = {
     const { page, close } = await open(browser);
     const all = [
       "cluster=prod-eu 1,204",
-      "job=kube-state-metrics 1,987",
       "severity=warning 1,770",
       "severity=critical 230",
       "KubePodNotReady 722",

@@ -122,7 +122,7 @@ impl<'a> Prediction<'a> {
 
     /// Returns the current period in which no time interval mutes a route, or else the next.
     pub fn open_period(&self, route: &Route) -> Option<Range<Timestamp>> {
-        if !has_intervals(route) {
+        if !route.has_time_intervals() {
             return Some(self.now..Timestamp::MAX);
         }
         let mut known = self.open_periods.borrow_mut();
@@ -164,7 +164,8 @@ impl<'a> Prediction<'a> {
                 } else if self.may_wait(entry) {
                     let steps = view.steps_of(&route.receiver, entry, now).into_iter();
                     let coming = steps.filter(|step| now < step.due_at && step.due_at < open.end);
-                    coming.for_each(|step| offer(entry, step));
+                    let sure = coming.filter(|step| !self.may_restart(step, route, (id, entry)));
+                    sure.for_each(|step| offer(entry, step));
                 }
             }
         }
@@ -176,6 +177,25 @@ impl<'a> Prediction<'a> {
                 self.project(group, id, entry).into_iter().for_each(|step| offer(entry, step));
             }
         }
+    }
+
+    /// Returns whether a step is an entry of a contact list that another route can start again
+    /// before it is due, by its first flush after a time interval.
+    fn may_restart(&self, step: &DueStep, route: &Route, (id, entry): (AlertId, &Entry)) -> bool {
+        let (config, now) = (&self.view.config, self.now);
+        let opens_in_time = |other: &Route| match self.open_period(other) {
+            Some(open) if now < open.start => open.start <= step.due_at,
+            Some(open) => {
+                open.end <= step.due_at
+                    || !config.muted_by(other, now - other.group_interval).is_empty()
+            }
+            None => false,
+        };
+        step.entry.is_some()
+            && self.view.routes(id, entry).iter().any(|other| {
+                let other = config.tree.route(*other);
+                other.id != route.id && other.has_time_intervals() && opens_in_time(other)
+            })
     }
 
     /// Returns whether an alert whose count runs can have a step ahead. In a storm, this saves
@@ -205,7 +225,7 @@ impl<'a> Prediction<'a> {
             .filter(|other| other.id != route.id);
         // A count goes on until a flush has found the alert muted on all routes to its receiver.
         if others.clone().any(|other| {
-            other.receiver == *source && (has_intervals(route) || has_intervals(other))
+            other.receiver == *source && (route.has_time_intervals() || other.has_time_intervals())
         }) || self.is_counted(route, entry) && flush == next_flush
         {
             return Vec::new();
@@ -215,7 +235,7 @@ impl<'a> Prediction<'a> {
         let mut steps =
             Vec::from_iter(is_on_call.then(|| DueStep::new(source, since, Duration::ZERO)));
         // The alert may take over a count that runs: from another route, or from its group.
-        let may_inherit = has_intervals(route)
+        let may_inherit = route.has_time_intervals()
             && others.any(|other| extensions.steps.are_alike(source, &other.receiver, labels));
         for escalation in extensions.steps.matching(source, labels).filter(|_| !may_inherit) {
             if escalation.per != Per::Group || group.flushes == 0 || group.members.len() == 1 {
@@ -224,13 +244,14 @@ impl<'a> Prediction<'a> {
             }
         }
         // So may a contact list, if another route has begun it.
-        if routes.len() == 1 || !routes.iter().any(|id| has_intervals(view.config.tree.route(*id)))
+        if routes.len() == 1
+            || !routes.iter().any(|id| view.config.tree.route(*id).has_time_intervals())
         {
             let entries = Vec::from_iter(steps.iter().flat_map(|step| self.later_entries(step)));
             steps.extend(entries);
         }
         // The first notification of a new alert is no step.
-        let is_delayed = since > next_flush || has_intervals(route) && group.flushes > 0;
+        let is_delayed = since > next_flush || route.has_time_intervals() && group.flushes > 0;
         steps.retain(|step| {
             (is_delayed || !step.is_first()) && now < step.due_at && step.due_at < open.end
         });
@@ -270,10 +291,9 @@ impl<'a> Prediction<'a> {
             })
         };
         let contacts = view.roster().contacts(&step.receiver, step.due_at);
-        let own = Some(&step.receiver).filter(|_| !step.is_first());
+        let own = (!step.is_first()).then_some(&step.receiver);
         let at_once = contacts.filter_map(|(delay, name)| delay.is_zero().then_some(name));
-        let mut senders =
-            at_once.chain(own).filter_map(|name| view.config.receiver(name));
+        let mut senders = at_once.chain(own).filter_map(|name| view.config.receiver(name));
         senders.any(|sender| !sender.integrations.is_empty())
             && (is_page(labels) || !(self.is_muted(entry) || is_silenced() || is_in_window()))
     }
@@ -281,10 +301,6 @@ impl<'a> Prediction<'a> {
     fn is_muted(&self, entry: &Entry) -> bool {
         self.view.muting(entry, self.now, &mut Scratch::default()).is_muted()
     }
-}
-
-fn has_intervals(route: &Route) -> bool {
-    !route.mute_time_intervals.is_empty() || !route.active_time_intervals.is_empty()
 }
 
 /// Returns the first of the times `first`, `first + interval` and so on that is not before `from`.

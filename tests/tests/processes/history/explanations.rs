@@ -100,7 +100,7 @@ fn an_alert_is_silenced_until_its_last_silence_ends() {
 fn a_silenced_alert_has_no_part_in_the_failures_of_its_group() {
     let mut recording = begin(DOWN, "1m");
     recording.silence("host=a", "ann", "").fire(&A).fire(&B).at(300);
-    assert!(recording.read(&page_of(B)).contains("not notified, failing for 4m"));
+    assert!(recording.read(&page_of(B)).contains("but webhook[1] is failing for 4m"));
     let page = recording.read(&page_of(A));
     let own = between(&page, "Notifications", "Labels");
     assert!(own.contains("not notified while the alert is suppressed"), "{own}");

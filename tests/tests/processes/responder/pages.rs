@@ -73,7 +73,7 @@ fn a_form_of_an_earlier_version_escalates_once_and_says_so() {
     let page = team.html("ann", "/acknowledge");
     let seen_at = between(&page, "name=\"seenAt\" value=\"", "\"")[0];
     let form = format!("matchers=team%3Ddb&seenAt={seen_at}&author=ann&duration=8h&escalate=now");
-    for outcome in ["You escalated 1 alert.", "already escalated after the form loaded"] {
+    for outcome in ["You escalated 1 alert to ", "already escalated after the form loaded"] {
         let response =
             team.server.request("POST", "/acknowledge", form.as_bytes()).expect("a response");
         let page = team.text(response.header("location").expect("a redirect"));

@@ -66,7 +66,7 @@ function dressAuthor(form) {
 function dressReceiverChoice(select) {
   const choose = (event) => {
     event.preventDefault();
-    const query = new URLSearchParams(/** @type {any} */ (new FormData(select.closest("form"))));
+    const query = new URLSearchParams(/** @type {any} */ (new FormData(one("form:has(#page-to)"))));
     query.set(select.name, select.value);
     history.replaceState(null, "", `?${query}`);
     refresh(true);

@@ -151,7 +151,7 @@ fn a_page_and_its_original_are_unacknowledged_separately() {
         let body = json!({"matchers": [equal("alertname", "Slow")], "createdBy": "ann"});
         let id = server.create(LIST, &body)["acknowledgementID"].take();
         assert_eq!(server.page_state(), "answered");
-        assert!(!server.get("/?open=all").contains(">Unacknowledge</button>"));
+        assert!(!server.get("/?open=all").contains("<span>Unacknowledge"));
         let link = if ends_page { &own } else { ORIGINAL };
         let form = format!("{}&expire={}", server.form(link), id.as_str().expect("an ID"));
         server.follow(link, &form);
@@ -193,8 +193,11 @@ fn the_form_that_escalates_to_a_receiver_keeps_the_acknowledgement() {
     assert!(server.read(&link).contains("Page ann (on call) now"));
     let form = server.form(&link);
     let outcome = server.follow(&link, &form);
-    for part in ["You paged duty.", "Page from ann to duty at 08:02, unanswered", "Acknowledged by"]
-    {
+    for part in [
+        "You paged ann (on call).",
+        "Page from ann to duty at 08:02, unanswered",
+        "Acknowledged by",
+    ] {
         assert!(outcome.contains(part), "{part}: {outcome}");
     }
 }
