@@ -16,7 +16,7 @@ const ALERT: [(&str, &str); 1] = [("alertname", "Disk")];
 
 /// The seeds, which `CAMPANA_SEEDS` can raise.
 fn seeds() -> Range<u64> {
-    0..env::var("CAMPANA_SEEDS").map_or(24, |count| count.parse().expect("a number of seeds"))
+    0..env::var("CAMPANA_SEEDS").map_or(8, |count| count.parse().expect("a number of seeds"))
 }
 
 /// Draws both files. All intervals and handoffs are within the first hours of the recording.

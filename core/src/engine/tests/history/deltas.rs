@@ -100,7 +100,7 @@ fn a_replay_applies_each_reload_and_a_file_needs_no_earlier_one() {
     rig.until(rig.now_ms() + 60_000);
     rig.world.records.pop_first();
     let history = history(&rig);
-    assert_eq!((configs(&history).len(), &*history.read_errors()), (3, &[][..]));
+    assert_eq!((configs(&history).len(), history.read_errors()), (3, &[][..]));
     let past = repeat(&history, (Timestamp::EPOCH, Timestamp::MAX), |_| {}).expect("valid").past;
     let receivers: Vec<_> =
         past.notifications().map(|(_, sent)| sent).map(|it| past.text(it.receiver)).collect();
@@ -168,7 +168,7 @@ fn a_stored_sample_is_read_and_replayed() {
     let file = include_bytes!("../../../../testdata/history/deltas.history");
     let history = RecordedHistory::read(vec![(file_name(1), file.into())]);
     let teams = configs(&history).into_iter().map(|it| it.matches("webhook_configs").count());
-    assert_eq!((Vec::from_iter(teams), &*history.read_errors()), (vec![20, 21, 22], &[][..]));
+    assert_eq!((Vec::from_iter(teams), history.read_errors()), (vec![20, 21, 22], &[][..]));
     let recorded = history.events().iter().filter_map(|event| match event.kind {
         EventKind::Fires { annotations, .. } => Some(history.annotation_set(annotations)),
         _ => None,
