@@ -34,7 +34,7 @@ const FORMS = {
       form: "form:has(#comment)",
       path: LIST,
       reach: follow("a.escalate"),
-      sends: /^POST \/acknowledge.*&escalate=now$/,
+      sends: /^POST \/acknowledge.*&escalate=now&to=$/,
     },
   ],
   "acknowledge/receiver.rs": [
@@ -197,7 +197,7 @@ export const forms = {
       acknowledge,
       ["acknowledged", "Unacknowledge…", "You ended the acknowledgement."],
       acknowledge,
-      ["acknowledged", "Escalate to", "You escalated 1 alert."],
+      ["acknowledged", "Escalate to", "You escalated 1 alert to platform."],
     ]) {
       await page.goto(`${url}/?state=${state}&q=instance=enter-moved`);
       await follow(`li.do a:has-text('${link}')`)(page);
