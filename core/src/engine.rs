@@ -398,7 +398,7 @@ impl Engine {
             Capability::Credentials | Capability::FailureDetails => {}
             Capability::HostFiles => {
                 self.storage.spares.enable(self.now.wall);
-                self.storage.exporter.enable();
+                self.storage.exporter.enable(self.now.instant);
                 self.secrets.enable(self.now.instant);
             }
             Capability::OrderedWrites => self.storage.allow_overtaking(),

@@ -336,7 +336,7 @@ export const flows = {
     assert.equal(await tab(page, "All"), "61");
     await see(page, "Page 1 of 3");
     const bytes = (await Promise.all(loaded)).reduce((sum, body) => sum + body.length, 0);
-    assert.ok(loaded.length <= 4 && bytes < 155000, `the first page loads ${bytes} bytes in ${loaded.length} files`);
+    assert.ok(loaded.length <= 4 && bytes < 150000, `the first page loads ${bytes} bytes in ${loaded.length} files`);
     await inspect(page);
     await page.click("a[rel=next]");
     await see(page, "Page 2 of 3");

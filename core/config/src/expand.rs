@@ -14,7 +14,7 @@ use campana_base::{hash::xxh64_seeded, url::redact};
 use campana_client::{Environment, redactor::Redactor, url};
 use campana_yaml::{Form, Node, Out, Problem, ProblemKind, Scalar, Value};
 
-use crate::{connection::Syntax, extensions::tag_as_extensions_file, walk::Place};
+use crate::{connection::Syntax, source::tag_as_extensions_file, walk::Place};
 
 /// The start of a reference.
 pub(super) const OPENING: &str = "${env:";

@@ -32,7 +32,7 @@ use self::{access::AccessKey, acknowledgements::AcknowledgementKey};
 pub(super) use self::{
     channels::{Origins, rewrite as rewrite_channels},
     receivers::graft,
-    text::{Texts, is_in_extensions_file, split, tag_as_extensions_file, take_extensions_file_tag},
+    text::{Texts, split},
 };
 
 use campana_client::schema::{Context, Harm, Warning, keys};
@@ -51,7 +51,10 @@ use crate::{
     access::Rules,
     documents::second_document,
     hold, invisible, raw,
-    source::{file_problem, other_file_problem},
+    source::{
+        file_problem, is_in_extensions_file, other_file_problem, tag_as_extensions_file,
+        take_extensions_file_tag,
+    },
 };
 
 /// The settings of the extensions file. Without the file, they are the defaults.

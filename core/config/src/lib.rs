@@ -242,7 +242,7 @@ impl Config {
             // The receivers of a channel all have its warnings.
             let mut seen = BTreeSet::new();
             list.retain_mut(|Warning(problem)| {
-                let is_relocated = extensions::is_in_extensions_file(problem);
+                let is_relocated = source::is_in_extensions_file(problem);
                 self.extensions.relocate(problem);
                 !is_relocated || seen.insert(problem.text.clone())
             });

@@ -68,7 +68,7 @@ pub fn lint_warnings(config: &Config, text: &[u8]) -> Vec<Warning> {
     let mut found = config.lints.clone();
     let mut extensions_comments = comment::find(&extensions_text);
     for comment in &mut extensions_comments {
-        extensions::tag_as_extensions_file(&mut comment.line);
+        crate::source::tag_as_extensions_file(&mut comment.line);
     }
     found.extend(comment::find(&text).into_iter().chain(extensions_comments).map(|comment| {
         let line = comment.line;

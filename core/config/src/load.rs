@@ -18,7 +18,7 @@ use crate::{
     lint::{self, SettingsLinter, Severity},
     raw, resolve,
     secret_files::PathLocations,
-    source::{decode, file_problem},
+    source::{self, decode, file_problem},
     walk::Schema,
 };
 
@@ -64,7 +64,7 @@ pub fn load_with(
     let read = loader.read_expanded(if has_references { expansion } else { Expansion::Off });
     let mut config = read.map_err(|mut problems| {
         let others: Vec<Problem> =
-            problems.extract_if(.., extensions::take_extensions_file_tag).collect();
+            problems.extract_if(.., source::take_extensions_file_tag).collect();
         match &loader.texts.extensions {
             Some((name, text)) if problems.is_empty() => error(name, text, others),
             _ => error(origin.file, loader.texts.main, problems),
@@ -152,14 +152,14 @@ impl Loader<'_> {
             // A name with an invisible character fails only when it is resolved.
             self.parse(main, file, expansion).map_err(|mut problems| {
                 let mut own =
-                    Vec::from_iter(problems.extract_if(.., extensions::take_extensions_file_tag));
+                    Vec::from_iter(problems.extract_if(.., source::take_extensions_file_tag));
                 invisible::explain(&decode(bytes).unwrap_or_default(), &mut own, |text| {
                     let result =
                         read(text.as_bytes()).and_then(|it| self.parse(main, it, expansion));
                     result
                         .err()
                         .unwrap_or_default()
-                        .extract_if(.., extensions::take_extensions_file_tag)
+                        .extract_if(.., source::take_extensions_file_tag)
                         .collect()
                 });
                 problems.extend(own.into_iter().map(|it| in_file(EXTENSIONS, it)));
@@ -187,7 +187,8 @@ impl Loader<'_> {
     }
 
     /// Returns the files that are valid YAML: the top-level section, the directory, the content,
-    /// and the origins of the receivers that were added to it. `main` is the main file, if it is parsed already.
+    /// and the origins of the receivers that were added to it. `main` is the main file, if it is
+    /// parsed already.
     fn documents(
         &self,
         mut main: Option<Node>,
@@ -289,7 +290,7 @@ impl Loader<'_> {
 /// Assigns a problem to the file with this top-level section.
 fn in_file(section: &str, mut problem: Problem) -> Problem {
     if section == EXTENSIONS {
-        extensions::tag_as_extensions_file(&mut problem.line);
+        source::tag_as_extensions_file(&mut problem.line);
     }
     problem
 }

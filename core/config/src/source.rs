@@ -9,6 +9,31 @@ use campana_yaml::{Problem, ProblemKind};
 /// is rejected so that a reload cannot exhaust memory, and the running configuration stays active.
 pub const CONFIG_BYTES_MAX: usize = 16 << 20;
 
+/// The bit of a line number that says that the line is in the extensions file, not in the main
+/// file. No file has as many lines.
+///
+/// The settings of both files are resolved together, and a location has no field for its file. Only
+/// [`tag_as_extensions_file`] and [`take_extensions_file_tag`] use the bit.
+const EXTENSIONS_FILE_TAG: u32 = 1 << 30;
+
+/// Records in a line number that it refers to the extensions file. The number must not be shown
+/// until [`take_extensions_file_tag`] has restored it.
+pub(crate) const fn tag_as_extensions_file(line: &mut u32) {
+    *line |= EXTENSIONS_FILE_TAG;
+}
+
+/// Returns whether a problem has the [tag](tag_as_extensions_file).
+pub(crate) const fn is_in_extensions_file(problem: &Problem) -> bool {
+    problem.line & EXTENSIONS_FILE_TAG != 0
+}
+
+/// Returns whether a problem is in the extensions file, and restores its plain line number.
+pub(crate) const fn take_extensions_file_tag(problem: &mut Problem) -> bool {
+    let is_tagged = is_in_extensions_file(problem);
+    problem.line &= !EXTENSIONS_FILE_TAG;
+    is_tagged
+}
+
 pub(super) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
     if bytes.len() > CONFIG_BYTES_MAX {
         return Err(file_problem(alloc::format!(

@@ -90,7 +90,7 @@ impl<'a> Prediction<'a> {
     }
 
     /// Returns the receivers whose people are paged at once if some alerts lose their
-    /// acknowledgements.
+    /// acknowledgements. An alert without a count waits for its flush.
     pub fn paged_on_release(&self, alerts: &[AlertId]) -> BTreeSet<&'a Arc<str>> {
         let (view, mut paged) = (self.view, BTreeSet::new());
         let schedules = &view.config.extensions().schedules;
@@ -99,6 +99,7 @@ impl<'a> Prediction<'a> {
                 if schedules.target(&route.receiver).is_some()
                     && !paged.contains(&route.receiver)
                     && self.open_period(route).is_some_and(|open| open.start == self.now)
+                    && self.is_counted(route, entry)
                     && !self.is_muted(entry)
                 {
                     paged.insert(&route.receiver);
@@ -154,15 +155,23 @@ impl<'a> Prediction<'a> {
         // The alerts and routes whose counts will start at a flush.
         let mut uncounted = Vec::new();
         for (id, entry) in self.firing(alerts).take_while(|_| schedule.has_steps()) {
+            let may_wait = self.may_wait(entry);
             for route in view.routes(id, entry).iter().map(|id| view.config.tree.route(*id)) {
-                let has_steps = schedule.escalations.get(&route.receiver).is_some();
+                let has_steps = (may_wait || route.has_time_intervals())
+                    && schedule.escalations.get(&route.receiver).is_some();
                 let Some(open) = has_steps.then(|| self.open_period(route)).flatten() else {
                     continue;
                 };
-                if open.start > now || !self.is_counted(route, entry) {
+                let steps = if may_wait && open.start <= now {
+                    view.steps_of(&route.receiver, entry, now)
+                } else {
+                    Vec::new()
+                };
+                // Only an alert with a count has steps, which saves a second lookup.
+                if open.start > now || steps.is_empty() && !self.is_counted(route, entry) {
                     uncounted.extend(view.may_page_again(entry, now).then_some((route.id, id)));
-                } else if self.may_wait(entry) {
-                    let steps = view.steps_of(&route.receiver, entry, now).into_iter();
+                } else {
+                    let steps = steps.into_iter();
                     let coming = steps.filter(|step| now < step.due_at && step.due_at < open.end);
                     let sure = coming.filter(|step| !self.may_restart(step, route, (id, entry)));
                     sure.for_each(|step| offer(entry, step));
@@ -171,8 +180,17 @@ impl<'a> Prediction<'a> {
         }
         uncounted.sort_unstable();
         for (_, group) in view.groups.iter().take_while(|_| !uncounted.is_empty()) {
-            let is_wanted = |id: &&AlertId| uncounted.binary_search(&(group.route, **id)).is_ok();
-            let members = Vec::from_iter(group.members.iter().filter(is_wanted).copied());
+            let first = uncounted.partition_point(|(route, _)| *route < group.route);
+            let count = uncounted[first..].partition_point(|(route, _)| *route == group.route);
+            let wanted = &uncounted[first..first + count];
+            // Both lists are sorted, so search the longer one.
+            let members = if wanted.len() < group.members.len() {
+                let ids = wanted.iter().map(|(_, id)| *id);
+                Vec::from_iter(ids.filter(|id| group.members.binary_search(id).is_ok()))
+            } else {
+                let is_wanted = |id: &AlertId| wanted.binary_search(&(group.route, *id)).is_ok();
+                Vec::from_iter(group.members.iter().copied().filter(is_wanted))
+            };
             for (id, entry) in self.firing(&members) {
                 self.project(group, id, entry).into_iter().for_each(|step| offer(entry, step));
             }

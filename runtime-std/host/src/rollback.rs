@@ -68,7 +68,7 @@ pub(crate) fn merge(
     let (now, retention, mut abandoned) = (clock::wall(), *settings.data_retention(), Vec::new());
     recovery.merge(&files, now, retention, |recovery, migration| {
         if let Some(config) = config {
-            abandoned = forget_alerts(recovery, migration, config, now, retention);
+            abandoned = forget_alerts(recovery, migration, config, now, settings);
         }
     });
     abandoned

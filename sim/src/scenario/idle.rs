@@ -25,7 +25,8 @@ pub(super) struct Wait {
 }
 
 /// Returns how long to continue before asking again; `None` if only repeats can follow.
-/// `old_pages` are the alerts that wait for a summary, and `may_fail` says that the test has an outage.
+/// `old_pages` are the alerts that wait for a summary, and `may_fail` says that the test has an
+/// outage.
 ///
 /// # Errors
 /// An alert or a silence ends too far ahead.

@@ -8,11 +8,12 @@ use campana_yaml::{Abort, Cursor, Node, Out, Problem, Value, decode::SourceLocat
 
 use super::{
     optional::{self, Skipped},
-    text::{location, tag_as_extensions_file},
+    text::location,
 };
 use crate::{
     dump,
     raw::{self, receiver::Receiver},
+    source::tag_as_extensions_file,
 };
 
 /// The keys of a receiver that Alertmanager has, besides `name`. They belong in the main file.

@@ -102,7 +102,8 @@ impl Sections {
                 PersonKey::Name => name = at.text().unwrap_or_default().into(),
                 PersonKey::Away => away = absence::read(&at)?,
                 PersonKey::Location => location = Some(read_zone(&at)?),
-                PersonKey::Addresses => unreachable!("the rewrite has turned them into via"),
+                // The rewrite has turned the addresses in the last such list into `via`.
+                PersonKey::Addresses => return Err(at.fail("people is set twice; keep one list")),
                 PersonKey::Via => {
                     at.entries(|channel, at| {
                         via.insert(Arc::from(channel), contacts::read(&at, &mut self.receivers)?);

@@ -7,17 +7,10 @@ use alloc::{string::String, vec::Vec};
 
 use campana_yaml::{Cursor, Problem, decode::SourceLocation};
 
-use crate::source::file_problem;
+use crate::source::{file_problem, tag_as_extensions_file};
 
 /// The start of the line between the two files. The name of the extensions file follows.
 const SEPARATOR: &[u8] = b"\n--- # campana extensions file: ";
-
-/// The bit of a line number that says that the line is in the extensions file, not in the main
-/// file. No file has as many lines.
-///
-/// The settings of both files are resolved together, and a location has no field for its file. Only
-/// [`tag_as_extensions_file`] and [`take_extensions_file_tag`] use the bit.
-const EXTENSIONS_FILE_TAG: u32 = 1 << 30;
 
 /// Joins the content of a main file and of the extensions file `name` into the text that
 /// [`load`](crate::load()) takes. Relative paths in the extensions are relative to `name`.
@@ -67,24 +60,6 @@ pub(crate) fn split(text: &[u8]) -> Result<Texts<'_>, Problem> {
     let name = String::from_utf8_lossy(&rest[..end]).trim_end_matches('\r').into();
     let extensions = Some((name, rest.get(end + 1..).unwrap_or_default()));
     Ok(Texts { main: &text[..at], extensions })
-}
-
-/// Records in a line number that it refers to the extensions file. The number must not be shown
-/// until [`take_extensions_file_tag`] has restored it.
-pub(crate) const fn tag_as_extensions_file(line: &mut u32) {
-    *line |= EXTENSIONS_FILE_TAG;
-}
-
-/// Returns whether a problem has the [tag](tag_as_extensions_file).
-pub(crate) const fn is_in_extensions_file(problem: &Problem) -> bool {
-    problem.line & EXTENSIONS_FILE_TAG != 0
-}
-
-/// Returns whether a problem is in the extensions file, and restores its plain line number.
-pub(crate) const fn take_extensions_file_tag(problem: &mut Problem) -> bool {
-    let is_tagged = is_in_extensions_file(problem);
-    problem.line &= !EXTENSIONS_FILE_TAG;
-    is_tagged
 }
 
 /// Returns the [tagged](tag_as_extensions_file) location of a value in the extensions file.

@@ -11,7 +11,7 @@ use alloc::{
 use core::time::Duration;
 
 use campana_base::{event::Event, id::AlertId, time::Timestamp};
-use campana_config::Config;
+use campana_config::{Config, settings::Settings};
 use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
 use campana_model::{
@@ -62,8 +62,9 @@ pub fn forget_alerts(
     migration: &SecondMigration,
     config: &Config,
     now: Timestamp,
-    retention: Duration,
+    settings: &Settings,
 ) -> Vec<Abandoned> {
+    let retention = *settings.data_retention();
     let saved = &mut recovery.saved;
     let mut records = OnCallStore::extract(&mut saved.nflog, retention);
     let undelivered = saved.nflog.iter().flat_map(|(_, record)| {
@@ -76,6 +77,11 @@ pub fn forget_alerts(
     saved.alerts.retain(|alert| {
         let hash = alert.labels.nflog_hash();
         let is_own = is_raised_from_record(&alert.labels, config, &records);
+        // It has fired again under Alertmanager, so this copy would send a false resolution.
+        let is_outdated = alert.is_resolved(migration.left_at) && migration.firing.contains(&hash);
+        if is_outdated && !is_own && !rule.undelivered.contains(&hash) {
+            return false;
+        }
         let fate = if is_own { Fate::Kept } else { rule.fate(hash, &alert.labels) };
         if fate != Fate::Kept {
             forgotten.insert(hash, (alert.clone(), fate));
@@ -107,9 +113,10 @@ pub fn forget_alerts(
     });
 
     // Otherwise the next firing would be acknowledged, or continue an escalation. A post with the
-    // old start revokes these ends.
+    // old start revokes these ends. A peer may know that an alert still fires, and would page.
     let ended = Evidence::Ended(End::new(migration.left_at, now, Cause::Expired));
-    for &hash in forgotten.keys() {
+    let is_alone = settings.cluster().peers.is_empty();
+    for (&hash, _) in forgotten.iter().filter(|(_, (_, fate))| is_alone || *fate == Fate::Ended) {
         records.update_acknowledgements(now, hash, ended, &(now..now));
         records.update_messages(now, hash, ended, |_, _, _| true);
         records.update_counts(now, hash, ended, |_, _, _| true);

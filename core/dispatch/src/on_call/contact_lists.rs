@@ -9,7 +9,11 @@ use campana_model::{
     on_call::escalation::{ListEntry, is_delivered},
 };
 
-use crate::{context::Context, notification_log::keys_of, pipeline::Flush};
+use crate::{
+    context::Context,
+    notification_log::{group_key, keys_of},
+    pipeline::Flush,
+};
 
 /// Returns whether an entry of the run of another one was sent in a group, or is pending.
 pub(crate) fn has_begun(
@@ -23,24 +27,28 @@ pub(crate) fn has_begun(
 
 /// Starts the lists of a group's alerts now whose person has had no page, although their first
 /// entry was due a while ago. Otherwise that person would get all overdue entries at once.
-pub(super) fn start_late_lists(cx: &mut Context<'_>, group_key: &Arc<str>, flush: &Flush<'_>) {
+pub(super) fn start_late_lists(cx: &mut Context<'_>, own_key: &Arc<str>, flush: &Flush<'_>) {
     let (config, now) = (cx.state.config, cx.state.now.wall);
     // Only the log of the peers shows whether they have paged.
     if !config.extensions().schedules.has_delays() || !cx.is_synced {
         return;
     }
     for id in &flush.alerts {
-        let alert::Entry { alert, nflog_hash: hash, watch, .. } = cx.state.alert(*id);
+        let entry = cx.state.alert(*id);
+        let alert::Entry { alert, nflog_hash: hash, watch, .. } = entry;
         if alert.is_resolved(now) || *watch == Watch::Lingering {
             continue;
         }
         let schedule = cx.schedule();
         let steps = schedule.steps(&flush.route.receiver, *hash, alert);
-        let late = steps.iter().filter(|step| {
-            step.entry.is_none()
-                && step.due_at <= now
-                && !has_page_since(cx, group_key, *hash, &step.receiver, Timestamp::EPOCH)
-        });
+        // The routes that select a person share one run, which another one may have begun.
+        let is_paged = |receiver: &str| {
+            let keys = entry.routes.iter().map(|route| group_key(config.tree.route(*route), entry));
+            let mut keys = keys.chain([own_key.clone()]);
+            keys.any(|key| has_page_since(cx, &key, *hash, receiver, Timestamp::EPOCH))
+        };
+        let late = (steps.iter())
+            .filter(|step| step.entry.is_none() && step.due_at <= now && !is_paged(&step.receiver));
         for list in Vec::from_iter(late.filter_map(|step| schedule.late_list(*hash, step))) {
             cx.records.write_list_start(now, *hash, list);
         }

@@ -26,8 +26,8 @@ use campana_model::{
     on_call::{
         Heartbeat, HeartbeatStatus, Heartbeats, OnCallStore, Period,
         heartbeat::{
-            ALERT_NAME, HEARTBEAT_GAP_DIVISOR, Judgement, NAME_LABEL, OwnExpectation, Rollback,
-            RunRules, Sign,
+            ALERT_NAME, HEARTBEAT_GAP_DIVISOR, Judgement, NAME_LABEL, OwnExpectation, RunRules,
+            Sign,
         },
         job_result::{Failure, Outcome},
         record::{Id, ON_CALL_RETENTION, Record},
@@ -291,14 +291,13 @@ impl HeartbeatMonitor {
                 expected.is_some_and(|stored| stored.is_from_the_future(now.wall));
             // This cannot wait for the timer: the next sweep would remove an expired record.
             keep_record(records, now.wall, &key, &last);
-            let rollback = Rollback::new(rules, state.downtime.last_rollback());
             statuses.push(HeartbeatStatus {
                 heartbeat,
                 is_missing,
                 last,
                 expectation,
                 not_before,
-                rollback,
+                rollback: state.downtime.last_rollback(),
                 failed_senders: Vec::new(),
             });
             self.schedules.push(schedule);
@@ -442,6 +441,10 @@ impl HeartbeatMonitor {
             self.gaps.push(gap);
         }
         if let BeatSource::Failure(failure) = source {
+            // A muted flush may have seen the missed run, which says nothing about this failure.
+            if status.is_missing && !status.last.is_failure() {
+                self.unflushed.add(&status.heartbeat, &status.heartbeat.alert_labels, true);
+            }
             let continues = status.is_missing || status.last.is_failure();
             let since = if continues { status.timeout_at().min(now.wall) } else { now.wall };
             status.last = Sign::Failed {

@@ -23,7 +23,7 @@ pub use self::{
     index::{Heartbeats, Judgement},
     runs::RunRules,
     sign::Sign,
-    status::{FailedSender, HeartbeatStatus, IS_MISSING, Rollback},
+    status::{FailedSender, HeartbeatStatus, IS_MISSING},
 };
 use super::{job_result::ResultTexts, record::Id};
 pub use crate::inhibit::{HEARTBEAT_ALERT as ALERT_NAME, HEARTBEAT_LABEL as NAME_LABEL};

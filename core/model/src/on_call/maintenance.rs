@@ -93,6 +93,12 @@ impl MaintenanceWindow {
         matchers.any(|matcher| matcher.name() == HEARTBEAT_LABEL && matcher.op() == Op::Equal)
     }
 
+    /// Returns whether the window can be a pause if it is new at a time. One without `during`
+    /// begins then.
+    pub(super) fn may_pause_from(&self, start: Timestamp) -> bool {
+        !self.during.is_empty() || self.until.is_none_or(|end| end.since(start) >= PAUSE_MIN)
+    }
+
     /// Returns the end of the occurrence around `at`, if it covers 24 hours or a calendar day. The
     /// search for that end stops at `horizon`.
     pub(super) fn pause_end(

@@ -76,6 +76,7 @@ impl Engine {
         let known = self.state.find_posted(batch);
         let mut repeated_resolutions = Vec::new();
         let mut refired = Vec::new();
+        let (rollback, mut began_anew) = (self.state.downtime().last_rollback(), Vec::new());
         let mut fire_after_end = 0;
         let has_peers = self.replication.has_peers();
         for (posted, &known) in batch.iter().zip(&known) {
@@ -159,11 +160,22 @@ impl Engine {
             {
                 refired.push(RefiredAlert { id, start });
             }
+            let starts_at = times.starts_at.at;
+            if transition == Transition::New
+                && fires
+                && !rollback.is_empty()
+                && starts_at > rollback.start
+            {
+                began_anew.push((id, starts_at));
+            }
             if is_recorded {
                 self.report(now, &Observation::Grouped(id));
             }
         }
         self.state.recycle(known);
+        if !began_anew.is_empty() {
+            self.mark_forgotten_firings(now, &began_anew, rollback.end);
+        }
         if let Some(starts) = self.state.take_reposted() {
             self.begin_new_firings(now, starts);
         }
@@ -279,6 +291,24 @@ impl Engine {
         }
         for (key, entry) in &records {
             self.storage.note_record(now.instant, key, entry);
+        }
+    }
+
+    /// Makes news of the alerts, each with its start, whose earlier firing the second migration
+    /// that was `migrated_at` has forgotten. The log still has that firing as delivered.
+    fn mark_forgotten_firings(
+        &mut self,
+        now: Now,
+        alerts: &[(AlertId, Timestamp)],
+        migrated_at: Timestamp,
+    ) {
+        let alerts =
+            alerts.iter().filter_map(|(id, at)| Some((self.state.alerts().get(*id)?, *at)));
+        let config = self.state.config();
+        for (key, entry) in
+            self.nflog.mark_earlier_firings(now, config, alerts, |_, at| at < migrated_at)
+        {
+            self.storage.note_record(now.instant, &key, &entry);
         }
     }
 

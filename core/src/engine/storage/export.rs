@@ -4,7 +4,7 @@
 use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 
-use campana_base::time::{Deadline, Instant, Reason, Timestamp};
+use campana_base::time::{Deadline, Instant, Reason, Timestamp, earliest};
 use campana_storage::persist::{self, News, SILENCES};
 
 use crate::engine::{Records, checkpoint::Checkpoint};
@@ -12,6 +12,10 @@ use crate::engine::{Records, checkpoint::Checkpoint};
 /// How long a change of silences waits for further ones. Each update writes the whole file, and
 /// this leaves it as long again to stay within 10 s.
 const SILENCES_DELAY: Duration = Duration::from_secs(5);
+
+/// How long after a start an Alertmanager that is shutting down may write its files. Unless they
+/// are replaced after that, the start after a crash takes them for those of a rollback.
+const OVERLAP_MAX: Duration = Duration::from_secs(30);
 
 /// Maximum merges in a row during a shutdown, which another process could otherwise delay forever.
 /// At the limit the files stay that process's, and the next start merges them.
@@ -54,6 +58,8 @@ pub(in crate::engine) struct Exporter {
     is_log_due: bool,
     /// How many more merges a shutdown waits for; `None` before it.
     last_merges: Option<u8>,
+    /// When the update of both files is due that follows the start by [`OVERLAP_MAX`].
+    after_overlap: Option<Instant>,
 }
 
 #[derive(Debug, Default)]
@@ -68,8 +74,8 @@ enum Stage {
 }
 
 impl Exporter {
-    pub(in crate::engine) fn enable(&mut self) {
-        self.stage = Stage::Idle;
+    pub(in crate::engine) fn enable(&mut self, now: Instant) {
+        (self.stage, self.after_overlap) = (Stage::Idle, Some(now + OVERLAP_MAX));
     }
 
     pub(super) fn on_silence_changed(&mut self, now: Instant) {
@@ -89,11 +95,16 @@ impl Exporter {
 
     /// Returns whether an update can begin, and is due.
     pub(in crate::engine) fn is_due(&self, now: Instant) -> bool {
-        matches!(self.stage, Stage::Idle) && self.due.is_some_and(|due| due <= now)
+        matches!(self.stage, Stage::Idle) && self.next_at().is_some_and(|at| at <= now)
+    }
+
+    fn next_at(&self) -> Option<Instant> {
+        earliest(self.due, self.after_overlap)
     }
 
     pub(in crate::engine) fn begin(&mut self, state: Checkpoint) -> Export {
         (self.stage, self.due) = (Stage::Writing, None);
+        self.is_log_due |= self.after_overlap.take_if(|at| *at <= state.now.instant).is_some();
         Export { state, has_log: core::mem::take(&mut self.is_log_due) }
     }
 
@@ -146,7 +157,7 @@ impl Exporter {
     pub(super) fn deadline(&self) -> Option<Deadline> {
         match self.stage {
             Stage::Off | Stage::Writing => None,
-            Stage::Idle => Some(Deadline { at: self.due?, reason: Reason::Maintenance }),
+            Stage::Idle => Some(Deadline { at: self.next_at()?, reason: Reason::Maintenance }),
             Stage::Merging(_, at) => Some(Deadline { at, reason: Reason::Backlog }),
         }
     }

@@ -86,7 +86,10 @@ pub type Exported = (Part, &'static str, u64, Vec<u8>);
 pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
     let silences = export_silences(&saved.silences, retention);
     let (count, mut entries) = export_entries(saved);
-    entries.extend(seal());
+    // A seal would hide Alertmanager's run from the next start, which has to forget its alerts.
+    if saved.merged_after.is_none() {
+        entries.extend(seal());
+    }
     [
         (Part::Silences, SILENCES, saved.silences.len() as u64, silences),
         (Part::Nflog, NFLOG, count, entries),

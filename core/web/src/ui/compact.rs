@@ -36,7 +36,8 @@ pub(super) const fn to_array<const N: usize>(mut source: &[u8]) -> ([u8; N], usi
         while let [byte, rest @ ..] = unread {
             // From here on, the line may be a string, a regular expression or a comment.
             may_be_literal |= matches!(*byte, b'"' | b'\'' | b'`' | b'/');
-            let is_beside_separator = matches!(previous, b':' | b',') || matches!(rest, [b'{', ..]);
+            let is_beside_separator =
+                matches!(previous, b':' | b',' | b'=') || matches!(rest, [b'{' | b'=', ..]);
             if *byte != b' ' || may_be_literal || !is_beside_separator {
                 out[length] = *byte;
                 length += 1;
@@ -74,5 +75,6 @@ mod tests {
     fn spaces_beside_separators_stay_in_literals() {
         let text = compact!("a :b {\n  c: d, e f;\n  g(h, \"i: j, {\");\n  k(l, /m, n/);\n}\n");
         assert_eq!(text, "a :b{c:d,e f;g(h,\"i: j, {\");k(l,/m, n/);}");
+        assert_eq!(compact!("a = (b) => b === \"c = d\";\n"), "a=(b)=> b===\"c = d\";");
     }
 }

@@ -54,8 +54,12 @@ pub(super) fn read(name: &str, operator: &str, value: &str) -> Result<Matcher, R
         "is not" => (Op::NotEqual, value.to_string()),
         "starts with" => (Op::Regex, quote_meta(value) + ".*"),
         "one of" => {
-            let parts: Vec<String> =
-                value.split(['|', ',']).map(|part| quote_meta(part.trim())).collect();
+            // An empty value selects all alerts without the label, so a stray comma adds none.
+            let parts = value.split('|').flat_map(|list| {
+                let has_commas = list.contains(',');
+                list.split(',').map(str::trim).filter(move |part| !(has_commas && part.is_empty()))
+            });
+            let parts: Vec<String> = parts.map(quote_meta).collect();
             (Op::Regex, parts.join("|"))
         }
         "matches" => (Op::Regex, value.to_string()),

@@ -17,9 +17,16 @@ const TOKEN_ALERTS_MAX: usize = 10;
 
 /// Returns the fingerprints of alerts, sorted and separated by commas.
 pub(super) fn fingerprints(alerts: &[&Entry]) -> String {
-    let mut all: Vec<String> = alerts.iter().map(|it| it.fingerprint.to_string()).collect();
+    // The digits have a fixed width, so they sort as the numbers do.
+    let mut all = Vec::from_iter(alerts.iter().map(|entry| entry.fingerprint.0));
     all.sort_unstable();
-    all.join(",")
+    let mut text = Vec::with_capacity(17 * all.len());
+    for fingerprint in all {
+        text.extend_from_slice(&Fingerprint(fingerprint).digits());
+        text.push(b',');
+    }
+    text.pop();
+    String::from_utf8(text).expect("digits are ASCII")
 }
 
 /// Returns a short text that identifies a set of alerts on every cluster member.

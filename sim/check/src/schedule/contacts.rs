@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Rota, Span, Webhook, paging::add_to_section, rota::local_time};
 
-/// The schedule `lists`, which has a route of its own for the ordinary alerts. Person `n` is on call
-/// from the `n`th handoff on, and the following one is their backup.
+/// The schedule `lists`, which has a route of its own for the ordinary alerts. Person `n` is on
+/// call from the `n`th handoff on, and the following one is their backup.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Team {
     /// The contact list of each person.

@@ -83,9 +83,9 @@ mod tests {
     fn an_invalid_list_is_refused_with_the_line_and_the_reason() {
         let lines =
             |count| String::from_iter((1..=count).map(|it| format!("swarm {it} other x\n")));
-        assert_eq!(KnownFailures::parse(&lines(60)).map(|it| it.0.len()), Ok(60));
+        assert_eq!(KnownFailures::parse(&lines(70)).map(|it| it.0.len()), Ok(70));
         for (text, expected) in [
-            (&*lines(61), "61 failures are listed, and the maximum is 60"),
+            (&*lines(71), "71 failures are listed, and the maximum is 70"),
             ("# A comment\n\nmixed 1 lost-page x", "line 3: lost-page cannot be listed"),
             ("mixed 1 aborted x", "line 1: aborted cannot be listed"),
             ("mixed 1 duplicate", "line 1: expected a profile, a seed, a harm, and what"),

@@ -11,6 +11,7 @@ campana_tests::on_both! {
     a_rollback_of_days_keeps_only_what_is_known_to_fire: "needs Alertmanager",
     a_rollback_after_a_crash_has_the_last_silences: "needs Alertmanager",
     the_last_silences_of_an_overlapping_alertmanager_are_kept: "needs Alertmanager",
+    an_export_does_not_hide_a_rollback: "needs Alertmanager",
     a_downtime_of_days_with_an_export_is_no_second_migration,
 }
 
@@ -167,6 +168,17 @@ fn a_rollback_of_days_keeps_only_what_is_known_to_fire(executable: &Path) {
     let server = site.campana.start();
     post_firing(&server, "Pending");
     wait_count(&site.pager, refused + 1);
+    // The log has its earlier firing as delivered, and the repeat is days away.
+    post_firing(&server, "Unknown");
+    wait("the new firing is notified", || notified(&site.hook, "Unknown") == 2);
+}
+
+fn an_export_does_not_hide_a_rollback(executable: &Path) {
+    let site = Site::left(executable, 0);
+    site.roll_back();
+    let export = ["--storage.path=data", "--storage.export=data"];
+    Output::of(Command::new(executable).current_dir(&site.directory).args(export)).success();
+    assert_eq!(site.resume("Marker").1, ["Firing", "Pending", "Unknown"]);
 }
 
 fn a_downtime_of_days_with_an_export_is_no_second_migration(executable: &Path) {

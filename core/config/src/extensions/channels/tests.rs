@@ -193,7 +193,11 @@ fn an_error_names_the_address_or_the_channel_once() {
         ),
         ("ntfy_configs: [{}]", "resolve_muted: true", "channels[1]: a channel needs exactly one"),
         ("ntfy_configs: [{}]", "pushover_configs: [{}]", "channels[1].pushover_configs[0]: "),
-        ("ntfy_configs: [{}]", "slack_configs: [{}]", "channels[1].slack_configs[0]: no Slack API"),
+        (
+            "ntfy_configs: [{}]",
+            "slack_configs: [{}]",
+            "addresses.push: channel cannot be read from",
+        ),
         ("{name: push,", "{name: push, on_failure: {receiver: x},", "channels[1].on_failure.rec"),
         ("{name: push,", "{name: push, on_call: {},", "channels[1].on_call: a channel cannot have"),
         ("{name: push,", "{name: sms,", "channels[1].name: channel \"sms\" is not unique"),

@@ -88,9 +88,12 @@ fn later_entries<'c>(
             cx.schedule().roster().contacts(on_call, now).collect();
         let (own_delay, _) =
             *list.iter().find(|(_, name)| **name == key.receiver).expect("the path leads there");
-        let pending_since = cx.log.pending(key).expect("it has a page").since;
-        // The key can have been failing since before this alert.
-        let start = (pending_since - own_delay).max(firing.start);
+        let pending = cx.log.pending(key).expect("it has a page");
+        // The key can have been failing since before this alert. If it has failed for this one from
+        // the start, each new firing would postpone the entries for as long as the alert flaps.
+        let is_oldest = has(&pending.oldest, hash);
+        let earliest_start = if is_oldest { firing.start - PENDING_GRACE } else { firing.start };
+        let start = (pending.since - own_delay).max(earliest_start);
         for (delay, name) in list.into_iter().filter(|(delay, _)| *delay > own_delay) {
             // After that grace, the alert may leave its group.
             let due_at = (start + delay).min(alert.ends_at.at + PENDING_GRACE);

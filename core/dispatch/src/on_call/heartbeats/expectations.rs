@@ -52,6 +52,7 @@ impl HeartbeatMonitor {
         if let Some(stored) = stored {
             status.expectation.merge(rules, &status.last, stored);
         }
+        status.expectation.excuse_rollback(rules, &status.rollback);
         if !self.is_settled {
             schedule.expectation_at = now.instant + HEARTBEAT_SETTLE_RECHECK;
             return;

@@ -4,7 +4,7 @@
 //! keeps that run if its time has come, and otherwise chooses the first one after the edit. So no
 //! earlier schedule or window has to be known.
 
-use core::time::Duration;
+use core::{ops::Range, time::Duration};
 
 use campana_base::time::Timestamp;
 
@@ -93,12 +93,13 @@ impl Awaited {
         let Period::Schedule(schedule) = &rules.heartbeat.period else {
             return Self::first(rules, last, edited_at);
         };
-        // Until its grace has passed, a run is not missed, and a new window can excuse it.
-        let is_excused = |run| {
-            edited_at < run + schedule.grace && rules.is_paused_since(schedule, run, edited_at)
+        // A window without a start may be new, and then it has not lasted for a day.
+        let is_still_due = |run| {
+            let from = answered_until(last).max(edited_at);
+            run == rules.next_due_with_new_windows(schedule, from, edited_at)
         };
         match self {
-            Self::Run { at, .. } if at <= edited_at && !is_excused(at) => self,
+            Self::Run { at, .. } if at <= edited_at || is_still_due(at) => self,
             Self::Overdue { .. } => self,
             Self::Timeout(timeout) if last.at() + timeout <= edited_at => {
                 Self::Overdue { after: last.at(), since: last.at() + timeout }
@@ -157,6 +158,18 @@ impl OwnExpectation {
         if !self.own.awaited.follows(last) {
             self.own.awaited = Awaited::first(rules, last, Timestamp::MIN);
             self.is_provisional = last.at() <= self.own.since;
+        }
+    }
+
+    /// Awaits the first run after a `rollback` to Alertmanager, which takes no reports, in place of
+    /// one that was not yet late when that began.
+    pub fn excuse_rollback(&mut self, rules: RunRules<'_>, rollback: &Range<Timestamp>) {
+        if let Period::Schedule(schedule) = &rules.heartbeat.period
+            && let Awaited::Run { at, .. } = &mut self.own.awaited
+            && rollback.start < *at + schedule.grace
+            && *at <= rollback.end
+        {
+            *at = rules.next_due(schedule, rollback.end);
         }
     }
 

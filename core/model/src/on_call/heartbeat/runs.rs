@@ -59,30 +59,39 @@ impl<'a> RunRules<'a> {
 
     /// Returns the first run of the heartbeat's `schedule` after a time that is not excused.
     pub(super) fn next_due(self, schedule: &JobSchedule, after: Timestamp) -> Timestamp {
+        self.next_outside(schedule, after, |_| true)
+    }
+
+    /// As [`next_due`](Self::next_due), if no window has applied before it was `loaded_at`.
+    pub(super) fn next_due_with_new_windows(
+        self,
+        schedule: &JobSchedule,
+        after: Timestamp,
+        loaded_at: Timestamp,
+    ) -> Timestamp {
+        self.next_outside(schedule, after, |window| window.may_pause_from(loaded_at))
+    }
+
+    /// Returns the first run after a time that none of the windows which `count` excuses.
+    fn next_outside(
+        self,
+        schedule: &JobSchedule,
+        after: Timestamp,
+        count: impl Fn(&MaintenanceWindow) -> bool,
+    ) -> Timestamp {
         let (first, horizon) = (schedule.next_after(after), after + EXCUSED_MAX);
+        let pause_end = |run| {
+            let windows = self.excusing().filter(|window| count(window));
+            windows.filter_map(|window| window.pause_end(self.intervals, run, horizon)).max()
+        };
         let mut run = first;
-        while let Some(end) = self.pause_end(run, horizon) {
+        while let Some(end) = pause_end(run) {
             run = schedule.next_after(end - Duration::from_nanos(1));
             if run > horizon {
                 return first;
             }
         }
         run
-    }
-
-    /// Returns whether a pause that has begun by the time of a `run` lasts beyond `now`.
-    pub(super) fn is_paused_since(
-        self,
-        schedule: &JobSchedule,
-        run: Timestamp,
-        now: Timestamp,
-    ) -> bool {
-        self.pause_end(run, now + EXCUSED_MAX).is_some_and(|end| end > now)
-            && self.next_due(schedule, run - Duration::from_nanos(1)) > now
-    }
-
-    fn pause_end(self, run: Timestamp, horizon: Timestamp) -> Option<Timestamp> {
-        self.excusing().filter_map(|window| window.pause_end(self.intervals, run, horizon)).max()
     }
 
     fn excusing(self) -> impl Iterator<Item = &'a MaintenanceWindow> {

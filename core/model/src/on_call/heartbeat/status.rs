@@ -7,7 +7,7 @@ use campana_base::time::{Timestamp, duration::format_prometheus, rfc3339::utc_mi
 use campana_labels::{Labels, job_output::OUTPUT_ANNOTATION};
 
 use super::{
-    Awaited, Heartbeat, OwnExpectation, Period, RunRules,
+    Awaited, Heartbeat, OwnExpectation, Period,
     sender::{SenderFailure, other_senders},
     sign::Sign,
 };
@@ -30,30 +30,9 @@ pub struct HeartbeatStatus {
     /// The end of the grace period after a start.
     pub not_before: Timestamp,
     /// The last time in which Alertmanager has run in campana's place, and taken no reports.
-    pub rollback: Rollback,
+    pub rollback: Range<Timestamp>,
     /// The unlisted senders that have failed. Only the first heartbeat of a name has them.
     pub failed_senders: Vec<FailedSender>,
-}
-
-/// What a rollback means for a heartbeat.
-#[derive(Clone, Debug)]
-pub struct Rollback {
-    period: Range<Timestamp>,
-    /// From when the first beat after the period is late.
-    next_deadline: Timestamp,
-}
-
-impl Rollback {
-    /// Returns what a rollback during a `period` means under these `rules`.
-    pub fn new(rules: RunRules<'_>, period: Range<Timestamp>) -> Self {
-        let first = match &rules.heartbeat.period {
-            Period::Schedule(schedule) if !period.is_empty() => {
-                rules.next_due(schedule, period.end)
-            }
-            Period::Schedule(_) | Period::Switch | Period::Timeout(_) => period.end,
-        };
-        Self { next_deadline: first + rules.heartbeat.period.tolerance(), period }
-    }
 }
 
 /// An unlisted sender whose alert fires.
@@ -77,13 +56,12 @@ impl HeartbeatStatus {
         let own = match (&self.last, self.expectation.get().awaited) {
             (Sign::Failed { since, .. }, _) => return *since,
             (_, Awaited::Overdue { since, .. }) => since,
-            (_, Awaited::Run { at, .. }) => at + tolerance,
+            (_, Awaited::Run { at, .. }) => return at + tolerance,
             (last, Awaited::Nothing | Awaited::Timeout(_)) => last.at() + tolerance,
         };
-        // A heartbeat that was not late at a rollback counts from the second migration.
-        let Rollback { period, next_deadline } = &self.rollback;
-        let is_excused = period.start < own && self.last.at() < period.end;
-        if is_excused { own.max(*next_deadline) } else { own }
+        // A timeout that had not passed at a rollback counts from the second migration.
+        let is_excused = self.rollback.start < own && self.last.at() < self.rollback.end;
+        if is_excused { own.max(self.rollback.end + tolerance) } else { own }
     }
 
     /// Returns when the alert is raised unless a beat arrives: after the timeout, and not during

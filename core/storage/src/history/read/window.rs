@@ -97,23 +97,31 @@ impl RecordedHistory {
 
     /// Moves to the record at an offset of the current file. Returns whether memory is left for it.
     pub(super) fn advance(&mut self, bytes: &[u8], offset: usize, time: i64) -> bool {
-        let Some(mut window) = self.window.take() else { return true };
-        let position = window.base + offset;
+        let Some(window) = &self.window else { return true };
+        let (position, bytes_max) = (window.base + offset, window.bytes_max);
+        let is_in_range = window.range.start <= position && position < window.range.end;
         let file_bytes = bytes.len() + self.tables.last().map_or(0, Tables::bytes);
-        let fits = |history: &Self| history.memory(file_bytes) <= window.bytes_max;
-        if !window.has_begun && window.range.contains(&position) {
-            (window.has_begun, self.is_skipping) = (true, false);
+        let fits = |history: &Self| history.memory(file_bytes) <= bytes_max;
+        if is_in_range && !window.has_begun {
+            // Without the window, the restated firings count as part of the period.
+            let window = self.window.take();
+            self.is_skipping = false;
             self.restate_firing(bytes, fits);
+            self.window = window.map(|window| Window { has_begun: true, ..window });
         }
         // The time is 0 until a file's first record sets it.
         let began = || self.spans.last().map_or(Timestamp::EPOCH, |file| file.began);
         let time = if time == 0 { began() } else { Timestamp::from_micros(time) };
-        if time <= window.until {
+        let has_room = fits(self);
+        // This runs for every record, so the window stays in place.
+        let Some(window) = &mut self.window else { return true };
+        let is_in_time = time <= window.until;
+        if is_in_time {
             window.reached = position + 1;
         }
-        self.is_skipping = time > window.until || !window.range.contains(&position);
-        window.is_exceeded = !fits(self);
-        !self.window.insert(window).is_exceeded
+        window.is_exceeded = !has_room;
+        self.is_skipping = !(is_in_time && is_in_range);
+        has_room
     }
 
     /// Adds an event of the current file, and the memory of what will be derived from it.

@@ -92,16 +92,17 @@ pub(in crate::ui) fn link(cx: Context<'_>, alerts: &[AlertId], page: &str) -> Ma
     const PLAIN: &str = "Escalate…";
     let entries = alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
     let allowed = entries.filter(|(_, entry)| cx.may_act_on(Permission::Acknowledge, &[entry]));
-    let allowed = Vec::from_iter(allowed.take(PAGE_ALERTS_MAX));
+    let allowed = allowed.take(PAGE_ALERTS_MAX);
     let has_choice = || {
         !cx.view.config.extensions().schedules.targets.is_empty()
-            && allowed.iter().any(|(id, entry)| {
-                !entry.alert.is_resolved(cx.now) && !cx.view.is_escalation_muted(*id, entry, cx.now)
+            && allowed.clone().any(|(id, entry)| {
+                !entry.alert.is_resolved(cx.now) && !cx.view.is_escalation_muted(id, entry, cx.now)
             })
     };
-    let has_step = || allowed.iter().any(|alert| NextStep::of(cx, &[*alert], cx.user()).is_some());
+    let has_step = || allowed.clone().any(|alert| NextStep::of(cx, &[alert], cx.user()).is_some());
     let named = |_, who| format!("Escalate to {who}…");
-    let label = (alerts.len() == 1).then(|| Label::of(cx, &allowed, PLAIN, &named)).flatten();
+    let only = (alerts.len() == 1).then(|| allowed.clone().next()).flatten();
+    let label = only.and_then(|alert| Label::of(cx, &[alert], PLAIN, &named));
     let label = label.or_else(|| (has_choice() || has_step()).then(|| Label::plain(PLAIN.into())));
     html! { @if let Some(label) = label {
         a.btn.escalate href=(Purpose::Escalate.link(page)) { span { (label.show()) } }

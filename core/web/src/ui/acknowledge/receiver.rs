@@ -6,6 +6,7 @@ use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 
 use campana_config::Receiver;
 use campana_model::{alert::Entry, on_call::hand_page::COPIES_MAX};
+use campana_snapshot::Scratch;
 use maud::{Markup, html};
 
 use super::{PATH, Purpose, Query, escalate::Label, last, without};
@@ -41,6 +42,10 @@ pub(super) fn button(cx: Context<'_>, receiver: &str, allowed: &[&Entry]) -> Opt
 /// Returns whether a receiver has an unanswered page for some alerts. After Back or a reload, the
 /// form has a new ID and would repeat that.
 pub(super) fn is_paged(cx: Context<'_>, receiver: &str, alerts: &[&Entry]) -> bool {
+    // A page has no copy of a silenced or inhibited alert.
+    let mut scratch = Scratch::default();
+    let mut alerts = alerts.to_vec();
+    alerts.retain(|entry| !cx.view.muting(entry, cx.now, &mut scratch).is_muted());
     hand_pages::with_copies_of(cx, alerts.iter().copied()).into_iter().any(|page| {
         let originals = page.alerts.iter().filter_map(|copy| Some(copy.original?.hash));
         let originals = BTreeSet::from_iter(originals);

@@ -13,7 +13,7 @@ use crate::ui::{
     context::Context,
     formatting::{and, brief, short},
     layout::{self, Head, Tab},
-    on_call, people,
+    people,
     submission::{author_field, id_field},
 };
 
@@ -92,18 +92,17 @@ fn recipients(cx: Context<'_>, receiver: &Receiver, labels: &Labels) -> Markup {
     let who = people::everybody(cx, [&receiver.name], cx.now);
     let mut kinds = Vec::from_iter(receiver.integrations.iter().map(|one| String::from(one.name)));
     kinds.dedup();
-    let steps = Vec::from_iter(on_call::configured_steps(cx, &receiver.name, labels));
+    let mut steps = cx.prediction.steps_from(&receiver.name, labels, cx.now);
+    steps.retain(|step| cx.now < step.due_at);
     html! {
         @if who == people::name(&receiver.name, None) {
             "notifies by " (and(&kinds))
         } @else {
             "wakes " bdi { (who) }
         }
-        @if let Some(first) = steps.first() {
-            @let next = steps.iter().take_while(|step| step.after == first.after);
-            @let names = next.map(|step| &step.receiver);
-            ", then " bdi { (people::everybody(cx, names, cx.now + first.after)) }
-            " after " (brief(first.after))
+        @if let Some(next) = steps.chunk_by(|a, b| a.due_at == b.due_at).next() {
+            ", then " bdi { (people::of_steps(cx, next)) }
+            " after " (brief(next[0].due_at.since(cx.now)))
         }
     }
 }

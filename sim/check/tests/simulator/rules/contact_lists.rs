@@ -268,12 +268,17 @@ fn a_replacement_takes_over_the_list() {
 
 #[test]
 fn a_list_holds_a_single_post_and_a_later_handoff_pages_nobody() {
-    let mut test = started(1, &[("after: 5m", "after: 20m")]);
-    let alert = json!([{"labels": {"alertname": "A", "instance": "a"}}]);
-    assert_eq!(test.send(0, "POST", "/api/v2/alerts", &alert.to_string()).0, 200);
-    test.hand_to(2000.0, "bob");
-    let resolutions = "4801 ann-push -A/a, 4801 ann-sms -A/a, 4801 ann-call -A/a";
-    test.assert_sent(3.0 * HOUR, &format!("1 ann-push, 121 ann-sms, 1201 ann-call, {resolutions}"));
+    // The hour after the last entry counts only while its person is on call.
+    for (has_handoff, end) in [(false, 4801), (true, 3601)] {
+        let mut test = started(1, &[("after: 5m", "after: 20m")]);
+        let alert = json!([{"labels": {"alertname": "A", "instance": "a"}}]);
+        assert_eq!(test.send(0, "POST", "/api/v2/alerts", &alert.to_string()).0, 200);
+        if has_handoff {
+            test.hand_to(2000.0, "bob");
+        }
+        let ends = format!("{end} ann-push -A/a, {end} ann-sms -A/a, {end} ann-call -A/a");
+        test.assert_sent(2.0 * HOUR, &format!("1 ann-push, 121 ann-sms, 1201 ann-call, {ends}"));
+    }
 }
 
 #[test]

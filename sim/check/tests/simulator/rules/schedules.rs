@@ -347,7 +347,8 @@ fn a_resolved_alert_goes_to_the_person_whom_a_reload_puts_on_call() {
 #[test]
 fn an_old_page_goes_to_the_successor() {
     let mut test = team(1, &[]);
-    test.set("bob", responds(500, None, 0.0));
+    // The schedule's fallback would take the page.
+    ["bob", "all"].into_iter().for_each(|host| test.set(host, responds(500, None, 0.0)));
     test.post_at(400.0, "A/a", 400.0, 410.0);
     test.until(HOUR);
     test.take_over(0, "dee", "1d");

@@ -41,6 +41,18 @@ fn an_alert_that_resolves_unseen_reaches_the_fallback_once() {
 }
 
 #[test]
+fn a_flapping_alert_reaches_the_next_entry() {
+    let mut test = started(1, &[]);
+    test.break_hosts(&["ann-push", "ann-sms"]);
+    for start in (0..10).map(|flap| f64::from(flap) * 120.0) {
+        test.post_at(start, "A/a", start, DAY);
+        test.post_at(start + 50.0, "A/a", start, start + 50.0);
+    }
+    let first = test.delivered("ann-call").first().map(|(at, _)| *at);
+    assert!(first.is_some_and(|at| (301..=421).contains(&at)), "{first:?}");
+}
+
+#[test]
 fn one_working_channel_wakes_nobody_else_even_when_the_other_pages_are_old() {
     for edits in [&[][..], &[ON_FAILURE]] {
         for working in ANN {

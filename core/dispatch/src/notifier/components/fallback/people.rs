@@ -32,7 +32,7 @@ impl Digest {
             let path = is_own.then(|| roster.path_to(&self.failed, &key.receiver, at))?;
             return path.last().copied().cloned();
         }
-        // Nobody has asked for this fallback, so it takes only the pages that are certainly its own.
+        // Nobody has asked for this fallback, so it takes only what is certainly its own.
         let is_own = |path: Vec<&Arc<str>>| {
             path.last() == Some(&&self.failed)
                 && !path.iter().any(|name| config.sets_on_failure(name))
@@ -61,7 +61,7 @@ impl Digest {
             || (self.is_default && self.is_in_other_digest(cx, firing))
     }
 
-    /// Returns whether the fallback has a firing, or is due to get it, in place of another receiver.
+    /// Returns whether the fallback has a firing, or is due to get it, for another receiver.
     /// One broken account cuts off the person on call and their backup alike.
     fn is_in_other_digest(&self, cx: &Context<'_>, firing: &Firing<'_>) -> bool {
         let current = self.current_receivers(cx);

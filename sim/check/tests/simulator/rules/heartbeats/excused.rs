@@ -67,11 +67,19 @@ fn a_run_stays_excused_or_missed_when_the_windows_are_edited() {
     }
     let added_late = [MONDAY_RUN, (DAY, Kill(0)), (noon, Start(0, with))];
     assert_eq!(pages(1, without, &added_late, end), [WINDOW_OVER]);
-    // Before a run, or within its grace, the edit counts.
+    // The edit counts only before a run.
     let removed = [MONDAY_RUN, (DAY + 8 * HOUR, Reload(0, without))];
     assert_eq!(pages(1, with, &removed, end), [DAY + 10 * HOUR]);
     let added = [MONDAY_RUN, (DAY + 9 * HOUR + 30, Reload(0, with))];
-    assert_eq!(pages(1, without, &added, end), [NEXT_RUN_MISSED]);
+    assert_eq!(pages(1, without, &added, end), [WINDOW_OVER]);
+}
+
+#[test]
+fn a_new_window_without_a_start_that_ends_within_a_day_excuses_nothing() {
+    let job = "schedule: '10 * * * *', grace: 5m";
+    let short = "{name: w, matchers: [heartbeat=job], until: 2027-01-11T00:30:00Z}";
+    let (with, without) = (&extensions(job, short), &extensions(job, ""));
+    assert_eq!(pages(1, without, &[(5, Reload(0, with))], HOUR), [30]);
 }
 
 #[test]
