@@ -121,11 +121,13 @@ fn from_server(
         query.push("until", &utc_millis(until));
         query.push("timezone", zone.text().unwrap_or("UTC"));
         query.push("format", format);
-        query.push("limit", &limit.to_string());
-        if session.switch("shifts") {
-            query.push("shifts", "true");
-        }
-        let body = client.download(&format!("/history/report{query}"));
+        let resource = if session.switch("shifts") {
+            "shifts"
+        } else {
+            query.push("limit", &limit.to_string());
+            "report"
+        };
+        let body = client.download(&format!("/history/{resource}{query}"));
         body.map(String::from_utf8_lossy_owned)
     };
     // A table of shifts has no place for the notes.

@@ -563,8 +563,11 @@ fn signals_reload_and_stop_the_server(executable: &Path) {
         assert!(began.elapsed() < Duration::from_secs(8), "{:?}", began.elapsed());
         let files = fs::read_dir(test.data()).expect("it is there");
         let names = files.map(|file| file.expect("it is there").file_name());
-        let state = names.filter(|name| !name.to_string_lossy().starts_with("campana.history"));
-        assert_eq!(state.count(), 1, "beside history the checkpoint and nothing else");
+        // The journal is that since the spare checkpoint.
+        let kinds = names.filter_map(|name| Some(name.to_str()?.split('.').nth(1)?.to_owned()));
+        let mut state = Vec::from_iter(kinds.filter(|kind| !kind.starts_with("history")));
+        state.sort();
+        assert_eq!(state, ["checkpoint", "journal", "spare"]);
         test.program = Launcher::new(executable, &test.directory).start();
         let list = test.program.request("GET", "/api/v2/alerts", b"").expect("a response").text();
         assert!(list.contains("StillHere"), "{list}");

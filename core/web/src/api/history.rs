@@ -51,6 +51,13 @@ pub(crate) enum Resource {
     /// The raw history files.
     Files,
     Report,
+    Shifts,
+}
+
+impl Resource {
+    const fn is_report(self) -> bool {
+        matches!(self, Self::Report | Self::Shifts)
+    }
 }
 
 /// A history query.
@@ -63,8 +70,6 @@ pub(super) struct HistoryQuery {
     /// The time zone that defines night hours in a report, unless it is the server's.
     zone: Option<LocalZone>,
     format: ReportFormat,
-    /// Whether a report lists the shifts instead of the noise.
-    lists_shifts: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -257,7 +262,7 @@ impl HistoryQuery {
             }),
         };
         let since = last(params, "since")
-            .unwrap_or_else(|| if resource == Resource::Report { "7d" } else { "24h" }.into());
+            .unwrap_or_else(|| if resource.is_report() { "7d" } else { "24h" }.into());
         let until = last(params, "until");
         let receiver = last(params, "receiver").map(|pattern| {
             Regex::anchored(&pattern).map_err(|e| {
@@ -293,7 +298,7 @@ impl HistoryQuery {
             })
         });
         let words = last(params, "q").unwrap_or_default().to_lowercase();
-        let of_report = |name| last(params, name).filter(|_| resource == Resource::Report);
+        let of_report = |name| last(params, name).filter(|_| resource.is_report());
         let name = of_report("timezone").unwrap_or_default();
         let zone = LocalZone::parse(&name).ok_or_else(|| {
             let text =
@@ -313,7 +318,6 @@ impl HistoryQuery {
             resource,
             zone: (!name.is_empty()).then_some(zone),
             format,
-            lists_shifts: resource == Resource::Report && params.strict_flag("shifts", false)?,
             since: TimeSpec::read("since", &since)?,
             until: until.map(|text| TimeSpec::read("until", &text)).transpose()?,
             history_filter: HistoryFilter {
@@ -332,7 +336,7 @@ impl HistoryQuery {
     /// Returns the earliest time for which history files are needed.
     pub(super) fn since(&self, now: Timestamp) -> Timestamp {
         let (since, until) = (self.since.resolve(now), self.end(now));
-        let compares = self.resource == Resource::Report && !self.lists_shifts;
+        let compares = self.resource == Resource::Report;
         if compares { noise::needed_since(since, until) } else { since }
     }
 
@@ -354,7 +358,7 @@ impl HistoryQuery {
             stored.read(&HistoryFilter { until: Some(period.1), ..HistoryFilter::default() });
         let zone = self.zone.as_ref().unwrap_or(&view.config.local);
         let (clock, config) = (Clock::Zone(zone.clone()), Some(&*view.config));
-        let body = if self.lists_shifts {
+        let body = if self.resource == Resource::Shifts {
             let report = ShiftReport::new(&[history], period.0..period.1, &clock, config);
             match self.format {
                 ReportFormat::Json => report.json(),
@@ -381,7 +385,7 @@ impl HistoryQuery {
 
     /// Builds the response from the history files of the period.
     pub(super) fn respond(&self, stored: &StoredHistory, view: &View, now: Timestamp) -> Response {
-        if self.resource == Resource::Report {
+        if self.resource.is_report() {
             return self.report(stored, view, now);
         }
         if self.is_download() {

@@ -180,9 +180,8 @@ const fn names_of(operation: Operation) -> Option<&'static [&'static str]> {
         Operation::History(Resource::Problems) => {
             &["since", "until", "filter", "receiver", "q", "fingerprint", "skip", "limit"]
         }
-        Operation::History(Resource::Report) => {
-            &["since", "until", "timezone", "format", "limit", "shifts"]
-        }
+        Operation::History(Resource::Report) => &["since", "until", "timezone", "format", "limit"],
+        Operation::History(Resource::Shifts) => &["since", "until", "timezone", "format"],
         Operation::History(Resource::Files) | Operation::AskWhatIf => &["since"],
         Operation::Schedules => &["at"],
         Operation::Calendar => &["person"],

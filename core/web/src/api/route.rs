@@ -347,6 +347,9 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
         "/api/v2/history/files" => {
             ("/api/v2/history/files", &[("GET", Operation::History(Resource::Files), Admin)])
         }
+        "/api/v2/history/shifts" => {
+            ("/api/v2/history/shifts", &[("GET", Operation::History(Resource::Shifts), Read)])
+        }
         "/api/v2/history/report" => {
             ("/api/v2/history/report", &[("GET", Operation::History(Resource::Report), Read)])
         }

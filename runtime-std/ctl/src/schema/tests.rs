@@ -107,6 +107,8 @@ fn walk(
             let needed = match section.name {
                 "test_alert" => json!({"labels": {}}),
                 "test_reload" => json!({"extensions": {}}),
+                "person" => json!({"name": "x"}),
+                EXTENSIONS_FILE => json!({"channels": [{"name": "x", "webhook_configs": [{}]}]}),
                 TEST_FILE => json!({"config": campana_config::default_text()}),
                 _ => json!({}),
             };
@@ -117,7 +119,8 @@ fn walk(
         };
         visit(section, &embed);
         let parents = [parents, &[type_name]].concat();
-        for key in &section.keys {
+        // A channel becomes a receiver before its keys are read, and receivers are visited.
+        for key in section.keys.iter().filter(|key| key.name != "channels") {
             let embed = |value: Value| embed(json!({key.name: value}));
             walk(sections, &key.type_name, &parents, &embed, visit);
         }

@@ -35,6 +35,11 @@ fn a_change_of_any_key_is_reported() {
             let own = more[key].as_array().into_iter().flatten();
             more[key] = own.chain(item.as_array().expect("a list")).cloned().collect();
         }
+        // A channel matters only if somebody has an address at it.
+        if let Some(channel) = more["channels"][0]["name"].as_str().map(str::to_owned) {
+            let last = more["people"].as_array_mut().and_then(|people| people.last_mut());
+            last.expect("referenced")["addresses"] = json!({channel: "http://a.invalid/"});
+        }
         let text = join_extensions(main.to_string().as_bytes(), "x", more.to_string().as_bytes());
         String::from_utf8(text).expect("UTF-8")
     };

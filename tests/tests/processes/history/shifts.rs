@@ -55,7 +55,7 @@ fn each_shift_is_a_row_with_its_firings() {
     recording.at(midnight + 6 * HOUR).post_json("/api/v2/overrides", &taken);
     recording.at(midnight + 7 * HOUR).resolve(&disk).resolve(&site).at(96 * HOUR);
     let path = format!(
-        "/api/v2/history/report?shifts=true&format=csv&timezone=UTC&since={first}T00:00:00Z&until={third}T00:00:00Z"
+        "/api/v2/history/shifts?format=csv&timezone=UTC&since={first}T00:00:00Z&until={third}T00:00:00Z"
     );
     let served = recording.get(&path, "");
     let directory = recording.stop();

@@ -85,6 +85,7 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET", "/api/v2/history/files", "admin"),
     ("GET", "/api/v2/history/problems", "read"),
     ("GET", "/api/v2/history/report", "read"),
+    ("GET", "/api/v2/history/shifts", "read"),
     ("GET", "/api/v2/maintenance-windows", "read"),
     ("GET", "/api/v2/openapi.yaml", "read"),
     ("GET", "/api/v2/overrides", "read"),
