@@ -90,7 +90,9 @@ impl List<'_> {
         let pause = facts.cluster.paused[sent.member].around(sent_at - PROCESSING);
         let decided = Span::new(pause.map_or(sent_at, |pause| pause.from) - PROCESSING, sent_at);
         let at = (sent.member, sent.at);
-        let is_attended = state.acknowledged.must.or(&state.muted.must).covers(decided);
+        // A flush can coincide with the end of a mute, and only its arrival is known exactly.
+        let attended = state.acknowledged.must.or(&state.muted.must);
+        let is_attended = attended.covers(Span::new(decided.from, sent.at));
         self.case(found, "contact lists: only an unattended alert is sent", at, !is_attended);
 
         // A page can wait for the member's turn, and is then sent even if its alert has resolved.
