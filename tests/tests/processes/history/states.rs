@@ -65,7 +65,9 @@ fn one_of_takes_commas() {
     for host in ["web-1", "web-2", "web-3"] {
         recording.fire(&[("host", host)]);
     }
-    for value in ["web-1%2C+web-2", "web-1%7Cweb-2"] {
+    // A stray comma must not select the alerts without the label.
+    recording.fire(&[("team", "db")]);
+    for value in ["web-1%2C+web-2", "web-1%7Cweb-2", "web-1%2C+web-2%2C"] {
         let preview = recording
             .get(&format!("/silences/preview?set=0&name=host&way=one+of&value={value}"), "");
         assert_has(&preview, r#"data-count="2""#);
