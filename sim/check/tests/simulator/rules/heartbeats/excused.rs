@@ -79,7 +79,8 @@ fn a_new_window_without_a_start_that_ends_within_a_day_excuses_nothing() {
     let job = "schedule: '10 * * * *', grace: 5m";
     let short = "{name: w, matchers: [heartbeat=job], until: 2027-01-11T00:30:00Z}";
     let (with, without) = (&extensions(job, short), &extensions(job, ""));
-    assert_eq!(pages(1, without, &[(5, Reload(0, with))], HOUR), [30]);
+    // The window only mutes the missed run.
+    assert_eq!(pages(1, without, &[(5, Reload(0, with))], HOUR), [33]);
 }
 
 #[test]
