@@ -77,7 +77,7 @@ pub(super) const TYPES: &[Type] = &[
     union("jira_text", &["string", "jira_field"], "A template, or a [`jira_field`](#jira_field)."),
     union("address", &["string", "list of string", "address_file"], "The value of the key that names a channel's recipient, or an [`address_file`](#address_file)."),
     union("contact", &["string", "contact_step"], "The name of an address or a receiver, which is notified at once, or a [`contact_step`](#contact_step)."),
-    union("contact_list", &["contact", "list of contact"], "One [`contact`](#contact), or a list of up to ten."),
+    union("contact_list", &["contact", "list of contact"], "One `contact`, or a list of up to ten."),
     scalar("time", string, "A duration after the start of the test (`20m`), or an RFC 3339 timestamp."),
     union("strings", &["string", "list of string"], "One string, or a list of strings."),
     union("test_config", &["string", "configuration"], "The path of a configuration file, or the configuration itself."),
