@@ -29,7 +29,8 @@ try {
     await page.keyboard.type(name);
     await tabTo(page, "#comment");
     await page.keyboard.type("The replica is behind\n");
-    await see(page, `You ${action}d 1 alert.`);
+    const paged = name === "ann" ? "bob" : "lead";
+    await see(page, action === "escalate" ? `You escalated 1 alert to ${paged}` : "You acknowledged 1 alert.");
     await close();
     console.log("ready");
   }
