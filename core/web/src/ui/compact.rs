@@ -37,7 +37,12 @@ pub(super) const fn to_array<const N: usize>(mut source: &[u8]) -> ([u8; N], usi
             // From here on, the line may be a string, a regular expression or a comment.
             may_be_literal |= matches!(*byte, b'"' | b'\'' | b'`' | b'/');
             let is_beside_separator =
-                matches!(previous, b':' | b',' | b'=') || matches!(rest, [b'{' | b'=', ..]);
+                matches!(previous, b':' | b',' | b'=' | b'>' | b'|' | b'?' | b'{' | b'}')
+                    || matches!(
+                        rest,
+                        [b'{' | b'}' | b'=' | b'>' | b'|' | b'?', ..] | [b'&', b'&', ..]
+                    )
+                    || matches!(out.split_at(length).0, [.., b'&', b'&']);
             if *byte != b' ' || may_be_literal || !is_beside_separator {
                 out[length] = *byte;
                 length += 1;
@@ -68,13 +73,14 @@ mod tests {
         let text = compact!(
             "// a\nif (b) {\n  /* c */\n\n  /* d */ é(); /* e */\n  f(); // g;\n} else\n  h;\n"
         );
-        assert_eq!(text, "if (b){/* d */ é(); /* e */\nf(); // g;\n} else\nh;");
+        assert_eq!(text, "if (b){/* d */ é(); /* e */\nf(); // g;\n}else\nh;");
     }
 
     #[test]
     fn spaces_beside_separators_stay_in_literals() {
         let text = compact!("a :b {\n  c: d, e f;\n  g(h, \"i: j, {\");\n  k(l, /m, n/);\n}\n");
         assert_eq!(text, "a :b{c:d,e f;g(h,\"i: j, {\");k(l,/m, n/);}");
-        assert_eq!(compact!("a = (b) => b === \"c = d\";\n"), "a=(b)=> b===\"c = d\";");
+        assert_eq!(compact!("a && b ? { c } : d || e;\n& f {\n"), "a&&b?{c}:d||e;& f{");
+        assert_eq!(compact!("a = (b) => b === \"c = d\";\n"), "a=(b)=>b===\"c = d\";");
     }
 }
