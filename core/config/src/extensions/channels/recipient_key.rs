@@ -1,11 +1,13 @@
 //! The key of an integration that a person's address fills in.
 
-use alloc::format;
+use alloc::{boxed::Box, format, vec::Vec};
 
+use campana_client::schema::{DeclaredKey, Describe as _, Section};
 use campana_yaml::{Abort, Cursor, Form, Node, Scalar, Value};
+use once_cell::race::OnceBox;
 
 use super::{AddressFileKey, node_at, text_at};
-use crate::{connection::Syntax, walk::Schema};
+use crate::{connection::Syntax, raw::receiver::ReceiverKey};
 
 /// The integrations that can be channels, with the key that names their recipient. The incident
 /// systems are missing, because they page a team.
@@ -55,15 +57,15 @@ impl RecipientKey {
                  receivers, and name that receiver in the person's via"
             )));
         };
-        let (schema, section) = (Schema::shared(), format!("{kind}_config"));
-        let file_name = schema.key(&section, &format!("{name}_file")).map(|key| key.name);
+        let section = format!("{kind}_config");
+        let file_name = declared(&section, &format!("{name}_file")).map(|key| key.name);
         let mut keys = [name].into_iter().chain(file_name);
         if let Some(key) = keys.find(|key| integration.node.get(key).is_some()) {
             return Err(integration.fail(format!(
                 "a channel has no recipient; remove {key}, and give each person an address"
             )));
         }
-        let syntax = schema.key(&section, name).and_then(|key| Syntax::of(&section, key));
+        let syntax = declared(&section, name).and_then(|key| Syntax::of(&section, key));
         Ok(Self::Key {
             name,
             file_name,
@@ -99,4 +101,15 @@ impl RecipientKey {
         })?;
         Ok(Some((text_at(value, key), value.clone())))
     }
+}
+
+/// Returns the declaration of a key in the section of an integration.
+fn declared(section: &str, name: &str) -> Option<&'static DeclaredKey> {
+    static SECTIONS: OnceBox<Vec<Section>> = OnceBox::new();
+    let sections = SECTIONS.get_or_init(|| {
+        let mut sections = Vec::new();
+        ReceiverKey::describe(&mut sections);
+        Box::new(sections)
+    });
+    sections.iter().find(|own| own.name == section)?.keys.iter().find(|key| key.name == name)
 }
