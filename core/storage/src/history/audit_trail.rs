@@ -9,7 +9,7 @@ use super::{HistoryFilter, RecordedHistory, audit::AuditRecord, detail::Detail};
 /// The first byte of an encoded [`Detail::Audit`]: the index of its variant.
 const AUDIT_VARIANT: u8 = 14;
 
-/// Returns whether an encoded detail is an audit record. Others can be too large to decode in vain.
+/// Returns whether an encoded detail is an audit record, so that large others need no decoding.
 pub(super) fn is_audit_record(encoded: &[u8]) -> bool {
     encoded.first() == Some(&AUDIT_VARIANT)
 }
