@@ -23,7 +23,7 @@ pub(crate) use self::{
 };
 use crate::{
     rules,
-    run::Run,
+    run::{ContactAttempt, Run},
     schedule::{
         Alert, Attempt, Form, Layout, Medium, Response, Role, Schedule, Settings, Span, Times,
     },
@@ -247,8 +247,19 @@ impl<'a> Facts<'a> {
         let cancels = self.schedule.webhooks[attempt.webhook].medium == Medium::Push
             && attempt.firing.is_empty();
         let began = if cancels { sent - 2.0 * self.schedule.latency } else { sent };
-        let pause = self.cluster.paused[attempt.member].around(began - PROCESSING);
-        Span::new(pause.map_or(began, |it| it.from) - PROCESSING, sent + 0.002)
+        Span::new(self.decision_start(attempt.member, began), sent + 0.002)
+    }
+
+    /// As [`decided`](Self::decided), for an entry of a contact list.
+    pub(crate) fn decided_for_contact(&self, attempt: &ContactAttempt) -> Span {
+        let sent = attempt.at - self.schedule.latency;
+        Span::new(self.decision_start(attempt.member, sent), sent)
+    }
+
+    /// Returns the earliest time at which a member has decided on a request that it has `sent`.
+    fn decision_start(&self, member: usize, sent: f64) -> f64 {
+        let pause = self.cluster.paused[member].around(sent - PROCESSING);
+        pause.map_or(sent, |pause| pause.from) - PROCESSING
     }
 
     /// Returns when the sender of an attempt has its result. A hang lasts to the end of the flush.

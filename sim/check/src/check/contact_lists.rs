@@ -86,9 +86,7 @@ impl List<'_> {
         let Some(sent) = self.pages(index).next() else { return };
         let (state, after) = (&facts.states[alert][sent.member], self.entries()[index].after);
         let slack = 2.0 * facts.cluster.skew + PROCESSING;
-        let sent_at = sent.at - facts.schedule.latency;
-        let pause = facts.cluster.paused[sent.member].around(sent_at - PROCESSING);
-        let decided = Span::new(pause.map_or(sent_at, |pause| pause.from) - PROCESSING, sent_at);
+        let decided @ Span { until: sent_at, .. } = facts.decided_for_contact(sent);
         let at = (sent.member, sent.at);
         // A flush can coincide with the end of a mute, and only its arrival is known exactly.
         let attended = state.acknowledged.must.or(&state.muted.must);

@@ -77,6 +77,10 @@ fn doubts(facts: &Facts<'_>, alert: usize, firing: &[Firing], at: f64) -> Times 
     let from = at - skew - 0.3;
     let mut resolutions = facts.run.attempts.iter().filter(|it| it.resolved.contains(&alert));
     let notified = resolutions.find(|it| it.at > from).map_or(NEVER, |it| facts.decided(it).from);
+    let mut to_contacts = facts.run.contact_attempts.iter();
+    let to_contact = to_contacts.find(|sent| sent.alert == alert && !sent.fires && sent.at > from);
+    let notified =
+        notified.min(to_contact.map_or(NEVER, |sent| facts.decided_for_contact(sent).from));
     let mut doubts = Vec::new();
     for (member, own) in firing.iter().enumerate() {
         let new_starts = cluster.new_starts(member, own).filter(|it| it.at > from);
