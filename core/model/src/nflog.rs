@@ -24,5 +24,5 @@ pub use self::{
     intent::Intent,
     log::{Entry, Key, Log, Value},
     notified::Notified,
-    pending::{FollowUp, Pending},
+    pending::{FollowUp, ListProgress, Pending},
 };

@@ -24,7 +24,7 @@ use campana_base::{
     time::Timestamp,
 };
 use campana_model::nflog::{
-    FollowUp, Key, Notified, Pending,
+    FollowUp, Key, ListProgress, Notified, Pending,
     hashes::{has, sorted, union, with, without},
     notified::Deferred,
 };
@@ -71,6 +71,8 @@ pub enum Cause<'a> {
     Moved(&'a Key),
     /// Until this time, peers that have not reloaded may log another integration under the key.
     Contested(Timestamp),
+    /// This is the [progress of contact lists](Pending::lists) now.
+    Progressed(Arc<[(u64, ListProgress)]>),
     /// The group flushes again after the delivery.
     Followed(FollowUp),
 }
@@ -161,6 +163,11 @@ impl NotificationLog {
             }
             Cause::Contested(contested_until) => {
                 self.revise(key, |old| Pending { contested_until, ..old.clone() });
+            }
+            Cause::Progressed(lists) => {
+                if self.pending(key).is_some_and(|old| old.lists != lists) {
+                    self.revise(key, |old| Pending { lists, ..old.clone() });
+                }
             }
             Cause::Followed(follow_up) => {
                 if self.pending(key).is_some_and(|old| old.follow_up != follow_up) {

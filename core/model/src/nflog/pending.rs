@@ -22,6 +22,9 @@ pub struct Pending {
     pub alerts: Arc<[u64]>,
     /// The alerts whose state an attempt may have changed at the receiver.
     pub sent: Arc<[u64]>,
+    /// At a person's channel, the progress of each pending alert that a flush has found resolved.
+    /// It is not stored, so after a restart only the alert's last firing counts.
+    pub lists: Arc<[(u64, ListProgress)]>,
     /// The reasons to flush again after delivery. Only forecasts read this, and it is not stored.
     pub follow_up: FollowUp,
 }
@@ -29,9 +32,10 @@ pub struct Pending {
 impl Pending {
     /// Creates a notification that has had no attempt.
     pub fn new(since: Timestamp, alerts: Arc<[u64]>) -> Self {
-        let (sent, follow_up) = Default::default();
+        let (sent, lists, follow_up) = Default::default();
         let (basis, contested_until) = (Timestamp::ZERO, Timestamp::ZERO);
-        Self { since, basis, contested_until, oldest: alerts.clone(), alerts, sent, follow_up }
+        let oldest = alerts.clone();
+        Self { since, basis, contested_until, oldest, alerts, sent, lists, follow_up }
     }
 
     /// Returns the rest after some alerts were delivered. It counts from `now` if those were all
@@ -44,6 +48,21 @@ impl Pending {
             Self { sent, follow_up: self.follow_up, ..Self::new(now, alerts) }
         }
     }
+}
+
+/// How far the contact list of a person has got with a firing that is over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ListProgress {
+    /// No channel has got it.
+    Unreached {
+        /// The time from which the entries count.
+        start: Timestamp,
+    },
+    /// Another channel of the person has got it.
+    Reached {
+        /// The end of the firing.
+        ended_at: Timestamp,
+    },
 }
 
 /// Why a group flushes again as soon as a notification is delivered.

@@ -1,17 +1,22 @@
-//! Continues the contact list of a person whom an alert has not reached before it resolved.
+//! Follows the pages at a person's broken channel beyond the end of their firing.
 //!
 //! A resolved alert has no steps. Its page would wait at the broken channel for hours, although the
-//! person has another one that works.
+//! person has another one that works. So their list continues until they are reached. After that,
+//! the page must not pass for one of the next firing, which may never become due for them.
 
-use alloc::{sync::Arc, vec::Vec};
-use core::time::Duration;
+use alloc::{collections::BTreeMap, vec::Vec};
 
 use campana_base::{
-    id::{AlertId, GroupId},
+    id::GroupId,
     time::{Timestamp, earliest},
 };
+use campana_config::Receiver;
 use campana_model::{
-    nflog::{Key, hashes::has},
+    alert::firing::earliest_start,
+    nflog::{
+        Key, ListProgress,
+        hashes::{has, sorted},
+    },
     route::Route,
 };
 
@@ -30,27 +35,22 @@ use crate::{
 #[inline]
 pub fn continue_lists(cx: &mut Context<'_>, id: GroupId) -> bool {
     let config = cx.state.config;
-    if !config.extensions().schedules.has_delays() || cx.log.all_pending().next().is_none() {
+    if config.extensions().schedules.is_empty() || cx.log.all_pending().next().is_none() {
         return false;
     }
     let Some(group) = cx.state.groups.get(id) else { return false };
     let (route, now) = (config.tree.route(group.route), cx.state.now);
-    let members = group.members.iter().copied();
-    let resolved = members.filter(|member| cx.state.alert(*member).alert.is_resolved(now.wall));
-    let resolved = Vec::from_iter(resolved);
     let keys = cx.log.used_keys(config, route, group.key.clone());
     let behind = Vec::from_iter(keys.filter(|key| cx.log.pending(key).is_some()));
 
+    let entries = Vec::from_iter(behind.iter().flat_map(|key| follow(cx, (id, route), key)));
     let (mut has_new_page, mut next_at) = (false, None);
-    for alert in resolved {
-        let hash = cx.state.alert(alert).nflog_hash;
-        for (due_at, key) in later_entries(cx, route, alert, &behind) {
-            if due_at <= now.wall {
-                cx.log.apply(now.wall, &key, Cause::Due(&[hash], now.wall));
-                has_new_page = true;
-            } else {
-                next_at = earliest(next_at, Some(due_at));
-            }
+    for (due_at, key, hash) in entries {
+        if due_at <= now.wall {
+            cx.log.apply(now.wall, &key, Cause::Due(&[hash], now.wall));
+            has_new_page = true;
+        } else {
+            next_at = earliest(next_at, Some(due_at));
         }
     }
     if let Some(at) = next_at {
@@ -59,48 +59,68 @@ pub fn continue_lists(cx: &mut Context<'_>, id: GroupId) -> bool {
     has_new_page
 }
 
-/// Returns the entries that a resolved alert has yet to reach, each with its time. They follow the
-/// pages that it has among the keys that are `behind`.
-fn later_entries<'c>(
+/// Updates the progress of the pages under a key, and withdraws the outdated ones. Returns the
+/// later entries that its resolved alerts have yet to reach: the time, the key and the alert's hash.
+fn follow<'c>(
     cx: &mut Context<'c>,
-    route: &'c Route,
-    id: AlertId,
-    behind: &[Key],
-) -> Vec<(Timestamp, Key)> {
+    (group, route): (GroupId, &'c Route),
+    key: &Key,
+) -> Vec<(Timestamp, Key, u64)> {
     let (config, now) = (cx.state.config, cx.state.now.wall);
-    let hash = cx.state.alert(id).nflog_hash;
-    let failing = Vec::from_iter(behind.iter().filter(|key| has(cx.log.pending_alerts(key), hash)));
-    if failing.is_empty() {
-        return Vec::new();
-    }
-    let firing = Firing::of_alert(cx, cx.state.alert(id));
-    firing.watch(cx);
-    let alert = &cx.state.alert(id).alert;
-    let mut entries = Vec::new();
-    for key in failing {
-        let Some(on_call) = path_from(cx, route, &key.receiver, now).first().copied() else {
-            continue;
-        };
-        if has_reached_person(cx, (&firing, alert), on_call, key) {
+    let path = path_from(cx, route, &key.receiver, now);
+    let Some(on_call) = path.first().copied().cloned() else { return Vec::new() };
+    let list = cx.schedule().roster().contacts(&on_call, now);
+    let list = Vec::from_iter(list.map(|(delay, name)| (delay, config.receiver(name))));
+    let is_own = |receiver: &Receiver| receiver.name == key.receiver;
+    let own = list.iter().find(|(_, receiver)| receiver.is_some_and(is_own));
+    let &(own_delay, _) = own.expect("the path leads there");
+
+    let pending = cx.log.pending(key).expect("the key is behind").clone();
+    let known = pending.lists.iter().filter(|(hash, _)| has(&pending.alerts, *hash));
+    let mut progress = BTreeMap::from_iter(known.copied());
+    let members = cx.state.members(group).iter().copied();
+    let with_page = members.filter(|id| has(&pending.alerts, cx.state.alert(*id).nflog_hash));
+    let (mut entries, mut outdated) = (Vec::new(), Vec::new());
+    for id in Vec::from_iter(with_page) {
+        let entry = cx.state.alert(id);
+        let hash = entry.nflog_hash;
+        if let Some(&ListProgress::Reached { ended_at }) = progress.get(&hash)
+            && ended_at < earliest_start(&entry.alert)
+        {
+            progress.remove(&hash);
+            outdated.push(hash);
             continue;
         }
-        let list: Vec<(Duration, &Arc<str>)> =
-            cx.schedule().roster().contacts(on_call, now).collect();
-        let (own_delay, _) =
-            *list.iter().find(|(_, name)| **name == key.receiver).expect("the path leads there");
-        let pending = cx.log.pending(key).expect("it has a page");
-        // The key can have been failing since before this alert. If it has failed for this one from
-        // the start, each new firing would postpone the entries for as long as the alert flaps.
-        let is_oldest = has(&pending.oldest, hash);
-        let earliest_start = if is_oldest { firing.start - PENDING_GRACE } else { firing.start };
-        let start = (pending.since - own_delay).max(earliest_start);
-        for (delay, name) in list.into_iter().filter(|(delay, _)| *delay > own_delay) {
+        if !entry.alert.is_resolved(now) {
+            continue;
+        }
+        let firing = Firing::of_alert(cx, entry);
+        firing.watch(cx);
+        let alert = &cx.state.alert(id).alert;
+        if has_reached_person(cx, (&firing, alert), &on_call, key) {
+            progress.insert(hash, ListProgress::Reached { ended_at: alert.ends_at.at });
+            continue;
+        }
+        let start = match progress.get(&hash) {
+            // Otherwise each new firing would postpone the entries for as long as the alert flaps.
+            Some(ListProgress::Unreached { start }) => *start,
+            // The key can have been failing since before this alert.
+            Some(ListProgress::Reached { .. }) | None => {
+                (pending.since - own_delay).max(firing.start)
+            }
+        };
+        progress.insert(hash, ListProgress::Unreached { start });
+        for &(delay, receiver) in list.iter().filter(|(delay, _)| *delay > own_delay) {
             // After that grace, the alert may leave its group.
             let due_at = (start + delay).min(alert.ends_at.at + PENDING_GRACE);
-            let keys = keys_of(config.receiver(name), key.group_key.clone());
+            let keys = keys_of(receiver, key.group_key.clone());
             let lacks = |own: &Key| !firing.has_page(cx, own) && !firing.has_reached_group(cx, own);
-            entries.extend(keys.filter(lacks).map(|own| (due_at, own)));
+            entries.extend(keys.filter(lacks).map(|own| (due_at, own, hash)));
         }
+    }
+    cx.log.apply(now, key, Cause::Progressed(progress.into_iter().collect()));
+    if !outdated.is_empty() {
+        cx.log.apply(now, key, Cause::Withdrawn(&sorted(outdated)));
     }
     entries
 }

@@ -41,15 +41,92 @@ fn an_alert_that_resolves_unseen_reaches_the_fallback_once() {
 }
 
 #[test]
-fn a_flapping_alert_reaches_the_next_entry() {
-    let mut test = started(1, &[]);
-    test.break_hosts(&["ann-push", "ann-sms"]);
-    for start in (0..10).map(|flap| f64::from(flap) * 120.0) {
+fn a_channel_that_comes_twice_has_its_five_minutes_after_the_second_time() {
+    let twice = ("{after: 5m, receiver: call}", "{after: 5m, receiver: push}");
+    for members in [1, 3] {
+        failing(members, &[twice], &ANN).assert_sent(HOUR, "601 everyone");
+    }
+}
+
+#[test]
+fn a_later_round_has_its_five_minutes_after_a_final_entry_that_has_failed_before() {
+    let again = (
+        "escalations: []",
+        "escalations: [{receiver: duty, steps: [{after: 30m, receiver: duty}]}]",
+    );
+    let mut test = failing(1, &[again], &["ann-call"]);
+    test.until(1000.0);
+    test.break_hosts(&ANN);
+    test.assert_sent(HOUR, "1 ann-push, 121 ann-sms, 2401 everyone");
+}
+
+/// Posts `A/a` as firing for 50 s every two minutes, and returns when a host first gets it.
+fn first_page_of_flaps(test: &mut Test, from: f64, host: &str) -> Option<u64> {
+    for start in (0..20).map(|flap| from + f64::from(flap) * 120.0) {
         test.post_at(start, "A/a", start, DAY);
         test.post_at(start + 50.0, "A/a", start, start + 50.0);
     }
-    let first = test.delivered("ann-call").first().map(|(at, _)| *at);
+    let mut all = test.delivered(host).into_iter();
+    all.find(|(_, alerts)| alerts.contains("+A/a")).map(|(at, _)| at - from as u64)
+}
+
+#[test]
+fn a_flapping_alert_reaches_the_next_entry() {
+    let mut test = started(1, &[]);
+    test.break_hosts(&["ann-push", "ann-sms"]);
+    let first = first_page_of_flaps(&mut test, 0.0, "ann-call");
     assert!(first.is_some_and(|at| (301..=421).contains(&at)), "{first:?}");
+
+    let late = ("{after: 5m, receiver: call}", "{after: 25m, receiver: call}");
+    let mut test = started(1, &[late]);
+    test.break_hosts(&["ann-push", "ann-sms"]);
+    let first = first_page_of_flaps(&mut test, 0.0, "ann-call");
+    assert!(first.is_some_and(|at| (1501..=1621).contains(&at)), "{first:?}");
+}
+
+#[test]
+fn a_flapping_alert_reaches_the_next_entry_behind_channels_that_fail_for_another_alert() {
+    let mut test = started(1, &[]);
+    test.break_hosts(&["ann-push", "ann-sms"]);
+    test.post_at(0.0, "A/b", 0.0, DAY);
+    let first = first_page_of_flaps(&mut test, HOUR, "ann-call");
+    assert!(first.is_some_and(|at| (300..=421).contains(&at)), "{first:?}");
+}
+
+#[test]
+fn a_short_firing_after_one_that_has_reached_the_person_begins_at_the_first_entry() {
+    let mut test = failing(1, &[], &["ann-push"]);
+    test.post_at(150.0, "A/a", 0.0, 150.0);
+    test.post_at(600.0, "A/a", 600.0, DAY);
+    test.post_at(630.0, "A/a", 600.0, 630.0);
+    test.until(HOUR);
+    assert_eq!(test.alerts("ann-sms"), ["+A/a", "-A/a", "+A/a", "-A/a"]);
+    assert_eq!(test.alerts("ann-call"), [""; 0]);
+}
+
+#[test]
+fn a_broken_channel_of_the_backup_wakes_nobody_for_a_firing_that_is_too_short_for_their_step() {
+    for members in [1, 2] {
+        let mut test = failing(members, &[BACKUP], &["bob-call"]);
+        test.post_at(700.0, "A/a", 0.0, 700.0);
+        test.post_at(900.0, "A/a", 900.0, DAY);
+        test.post_at(1000.0, "A/a", 900.0, 1000.0);
+        test.until(3.0 * HOUR);
+        assert_eq!(test.alerts("bob-push"), ["+A/a", "-A/a"]);
+        assert_eq!(test.alerts("everyone"), [""; 0]);
+    }
+}
+
+#[test]
+fn a_new_firing_reaches_the_fallback_although_a_channel_has_failed_since_the_last() {
+    let mut test = failing(1, &[], &["ann-push"]);
+    test.post_at(150.0, "A/a", 0.0, 150.0);
+    test.until(300.0);
+    test.break_hosts(&ANN);
+    test.post_at(600.0, "A/a", 600.0, DAY);
+    test.until(HOUR);
+    let first = test.delivered("everyone").first().map(|(at, _)| *at);
+    assert!(first.is_some_and(|at| (1200..=1261).contains(&at)), "{first:?}");
 }
 
 #[test]

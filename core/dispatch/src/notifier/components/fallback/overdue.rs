@@ -49,7 +49,8 @@ pub(super) struct Overdue<'a> {
 struct PendingPage {
     /// When the fallback is to get the alert.
     due: Instant,
-    /// Since when every integration of the failed receiver has had a pending notification.
+    /// Since when every integration of the failed receiver has had a pending notification, or when
+    /// the final entry of the contact list is due.
     since: Timestamp,
     /// The index of its contact list, if it is pending for a person.
     list: Option<usize>,
@@ -72,22 +73,25 @@ impl<'a> Overdue<'a> {
         // After a start, alerts can be overdue at once. The failed receiver is still tried first.
         let first_due = first_turn + digest.after.min(STARTUP_GRACE);
         for (key, own) in pending.iter() {
-            let Some(Watched { receivers, on_call, hashes }) =
-                watched(cx, failed, digest, key, own)
+            let Some(Watched { entries, on_call, hashes }) = watched(cx, failed, digest, key, own)
             else {
                 continue;
             };
             // An alert counts only if it is pending on every integration of the receiver, and its
             // wait begins with the integration that has been pending for the shortest time.
-            let all = receivers.iter().flat_map(|own| own.log_keys(key.group_key.clone()));
-            let all = all.map(|key| pending.get(&key));
+            let all = entries.iter().flat_map(|(receiver, lead)| {
+                receiver
+                    .log_keys(key.group_key.clone())
+                    .map(|key| Some((pending.get(&key)?, *lead)))
+            });
             let Some(all) = all.collect::<Option<Vec<_>>>() else { continue };
-            let since = all.iter().map(|pending| pending.since).max().unwrap_or(own.since);
+            let since = all.iter().map(|(pending, lead)| pending.since + *lead).max();
+            let since = since.unwrap_or(own.since);
             let due = (now.instant + (since + wait).since(now.wall)).max(first_due);
             let page = PendingPage { due, since, list: on_call.is_some().then_some(lists.len()) };
             lists.extend(on_call.map(|on_call| (on_call, key.clone())));
             for &hash in hashes {
-                if all.iter().all(|pending| has(&pending.alerts, hash)) {
+                if all.iter().all(|(pending, _)| has(&pending.alerts, hash)) {
                     pages.entry(hash).and_modify(|old| *old = page.min(*old)).or_insert(page);
                 }
             }
@@ -304,7 +308,9 @@ fn is_left_out(
 /// The pending alerts of one key that count as failures of a replaced receiver.
 struct Watched<'a, 'p> {
     /// The receivers that must all lack an alert: that of the key, or those of its contact list.
-    receivers: Vec<&'a Receiver>,
+    /// Each has the time from its first entry to the list's final one, whose own key may have been
+    /// pending since an earlier entry or round.
+    entries: Vec<(&'a Receiver, Duration)>,
     /// The receiver that selects the contact list.
     on_call: Option<Arc<str>>,
     hashes: &'p [u64],
@@ -318,7 +324,8 @@ fn watched<'a, 'p>(
     pending: &'p Pending,
 ) -> Option<Watched<'a, 'p>> {
     if digest.watched.is_empty() {
-        let own = || Watched { receivers: [failed].into(), on_call: None, hashes: &pending.alerts };
+        let entries = || [(failed, Duration::ZERO)].into();
+        let own = || Watched { entries: entries(), on_call: None, hashes: &pending.alerts };
         return (key.receiver == failed.name).then(own);
     }
     // `failed` has an `on_call` key, so the failures of the people that it can select count. If the
@@ -326,8 +333,14 @@ fn watched<'a, 'p>(
     let times = [(cx.state.now.wall, &pending.alerts), (pending.since, &pending.oldest)];
     times.into_iter().find_map(|(at, hashes)| {
         let on_call = digest.list_of(cx, key, at)?;
-        let names = cx.schedule().roster().selected(&on_call, at);
-        let receivers = names.filter_map(|name| cx.state.config.receiver(name)).collect();
-        Some(Watched { receivers, on_call: Some(on_call), hashes })
+        let mut list = Vec::from_iter(cx.schedule().roster().contacts(&on_call, at));
+        let last_delay = list.iter().map(|(delay, _)| *delay).max()?;
+        list.sort_unstable_by_key(|(delay, name)| (*name, *delay));
+        list.dedup_by_key(|(_, name)| *name);
+        let entry = |(delay, name): (Duration, &Arc<str>)| {
+            Some((cx.state.config.receiver(name)?, last_delay - delay))
+        };
+        let entries = list.into_iter().filter_map(entry).collect();
+        Some(Watched { entries, on_call: Some(on_call), hashes })
     })
 }
