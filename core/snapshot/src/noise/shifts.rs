@@ -52,8 +52,8 @@ struct ShiftRow {
     person: Arc<str>,
     period: Range<Timestamp>,
     override_id: Option<Arc<str>>,
-    /// Whether the shift began before the row does.
-    is_continued: bool,
+    /// When the shift began, which can be before the row does.
+    starts_at: Timestamp,
     firings: usize,
 }
 
@@ -195,21 +195,20 @@ fn add_rows(rows: &mut Vec<ShiftRow>, part: &Range<Timestamp>, roster: Roster<'_
                 person,
                 period: starts_at.max(part.start)..ends_at.min(part.end),
                 override_id,
-                is_continued: starts_at < part.start,
+                starts_at,
                 firings: 0,
             });
         }
     }
 }
 
-/// Sorts rows, and joins those that a reload or a new history file has divided. Two turns of one
-/// person stay apart.
+/// Sorts rows, and joins those that a reload, a new history file or a gap in history has divided.
+/// Two turns of one person stay apart.
 fn join(rows: &mut Vec<ShiftRow>) {
     rows.retain(|row| !row.period.is_empty());
     rows.sort_by(|a, b| (&a.schedule, a.period.start).cmp(&(&b.schedule, b.period.start)));
     rows.dedup_by(|later, earlier| {
-        let continues = later.is_continued
-            && earlier.period.end == later.period.start
+        let continues = later.starts_at < earlier.period.end
             && (&earlier.schedule, &earlier.person, &earlier.override_id)
                 == (&later.schedule, &later.person, &later.override_id);
         if continues {
@@ -244,8 +243,9 @@ fn count_firings(
         };
         let sent = history.notification(id);
         let duty = history.duty(sent);
-        let owner = || Some(&owners.get(&history.text(sent.receiver), at)?.name);
-        let person = duty.and_then(|duty| duty.person.as_ref()).or_else(owner);
+        // A person's list can have the address of a colleague.
+        let owner = owners.get(&history.text(sent.receiver), at).map(|owner| &owner.name);
+        let person = owner.or_else(|| duty?.person.as_ref());
         let own = person.filter(|_| is_page(history, sent)).and_then(|name| by_person.get(name));
         let schedule = duty.and_then(|duty| schedules.get(duty.selected_by.as_ref()?));
         let running = own.into_iter().flatten().filter(|index| rows[**index].period.contains(&at));

@@ -104,3 +104,34 @@ web,ann,{second}T00:00:00Z,{third}T00:00:00Z,24.00,false,0\r
         ctl(directory.path(), &["report", &history, "--since=2027-02-30"]);
     assert!(code == 1 && err.contains("a date such as"), "{err}");
 }
+
+#[test]
+fn a_restart_divides_no_shift_and_a_colleague_in_a_list_counts_for_their_own() {
+    let extensions = "
+channels: [{name: push, webhook_configs: [{}]}]
+people:
+- {name: ann, addresses: {push: 'http://ann/'}, via: {all: [push, {after: 1m, receiver: bob/push}]}}
+- {name: bob, addresses: {push: 'http://bob/'}}
+schedules:
+- {name: db, location: UTC, fallback: chat, rotations: [{from: 2020-01-06, every: 1d, people: [ann]}]}
+- {name: web, location: UTC, fallback: chat, rotations: [{from: 2020-01-06, every: 1d, people: [bob]}]}
+receivers:
+- {name: db-duty, on_call: {schedule: db, via: all}}
+- {name: web-duty, on_call: {schedule: web, via: push}}";
+    let config = join_extensions(MAIN.as_bytes(), "more.yml", extensions.as_bytes());
+    let mut recording = Recording::begin(&String::from_utf8(config).expect("UTF-8"), 96 * HOUR);
+    let (seconds, _) = recording.now().parts();
+    let midnight = 24 * HOUR - seconds.cast_unsigned() % (24 * HOUR);
+    let since = utc_millis(recording.at(midnight).now());
+    let disk = [("alertname", "Disk")];
+    recording.at(midnight + HOUR).fire(&disk).at(midnight + 2 * HOUR).resolve(&disk);
+    recording.at(midnight + 3 * HOUR).restart(60).at(midnight + 5 * HOUR).crash(60);
+    let until = utc_millis(recording.at(midnight + 24 * HOUR).now());
+    let path =
+        format!("/api/v2/history/shifts?format=csv&timezone=UTC&since={since}&until={until}");
+    let period = [since, until].map(|at| at.replace(".000", "")).join(",");
+    assert_eq!(
+        Vec::from_iter(recording.at(96 * HOUR).get(&path, "").lines().skip(1)),
+        ["db,ann", "web,bob"].map(|shift| format!("{shift},{period},24.00,false,1"))
+    );
+}
