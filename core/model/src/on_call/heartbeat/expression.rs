@@ -1,6 +1,7 @@
 //! Reads a cron expression as crontabs, Kubernetes and Healthchecks write it.
 
 use alloc::{format, string::String, vec::Vec};
+use core::num::NonZeroUsize;
 
 use croner::{
     Cron,
@@ -88,11 +89,10 @@ impl Field {
             return Ok(());
         }
         let Self { name, first, last, names } = self;
-        let ranges = text.split([',', '/']).filter(|range| !is_valid(range));
-        let mut ranges = ranges.filter_map(|range| range.split_once('-'));
-        let fix = match ranges.find(|(from, to)| is_valid(&format!("{to}-{from}"))) {
-            Some((from, to)) => {
-                format!("a range cannot wrap around, so write {from}-{last},{first}-{to}")
+        let mut items = text.split(',').filter(|item| !is_valid(item));
+        let fix = match items.find_map(|item| Some((item, self.unwrapped(item, is_valid)?))) {
+            Some((item, list)) => {
+                format!("a range cannot wrap around, so write {list} instead of {item}")
             }
             None => {
                 let example = names.split_whitespace().nth(1);
@@ -104,6 +104,24 @@ impl Field {
             }
         };
         Err(format!("the {name} {written:?} is not valid; {fix}"))
+    }
+
+    /// Returns a list with the values of a range that wraps around, and may have a step.
+    fn unwrapped(&self, item: &str, is_valid: impl Fn(&str) -> bool) -> Option<String> {
+        let Self { first, last, names, .. } = *self;
+        let number = |value: &str| {
+            let mut named = (first..).zip(names.split_whitespace());
+            let named = named.find(|(_, name)| name[..3] == *value).map(|(number, _)| number);
+            named.or_else(|| value.parse().ok()).filter(|_| is_valid(value))
+        };
+        let (range, step) = item.split_once('/').unwrap_or((item, "1"));
+        let ((from, to), step) = (range.split_once('-')?, step.parse::<NonZeroUsize>().ok()?.get());
+        let (from, to) = number(from).zip(number(to)).filter(|(from, to)| from > to)?;
+        if step == 1 && from < last {
+            return Some(format!("{from}-{last},{first}-{to}"));
+        }
+        let values = (from..=last).chain(first..=to).step_by(step);
+        Some(Vec::from_iter(values.map(|value| format!("{value}"))).join(","))
     }
 }
 
