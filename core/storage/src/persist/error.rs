@@ -54,6 +54,8 @@ pub(super) enum Corruption {
     /// The message of the public [`decode`](super::decode).
     #[error("{0}")]
     Checkpoint(String),
+    #[error("unknown format {0}; unless a newer version of campana has run here, it is damaged")]
+    Version(u32),
     #[error("journal number {0} does not match the file name")]
     JournalNumber(u64),
     #[error("the file is missing, but {dependent} depends on it")]

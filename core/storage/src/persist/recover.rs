@@ -176,9 +176,17 @@ impl Recoverer {
         spares: &Spares<'_>,
         journals: &Journals<'_>,
     ) -> Result<Saved, RecoveryError> {
-        let (corruption, spare) = match file.map(read_checkpoint).transpose()? {
-            Some(Ok(saved)) => return Ok(saved),
-            Some(Err(corruption)) => (corruption, read_spare(spares, journals)),
+        let (corruption, spare) = match file.map(read_checkpoint) {
+            Some(Ok(Ok(saved))) => return Ok(saved),
+            Some(Ok(Err(corruption))) => (corruption, read_spare(spares, journals)),
+            // No checksum covers the version. With a readable spare, a repair loses nothing even
+            // if a newer release has written the file.
+            Some(Err(RecoveryError::NewerFormat { version, .. }))
+                if let spare @ Some(_) = read_spare(spares, journals) =>
+            {
+                (Corruption::Version(version), spare)
+            }
+            Some(Err(error)) => return Err(error),
             None => match read_spare(spares, journals) {
                 Some((spare, saved)) if saved.journal > 0 => {
                     (Corruption::Missing { dependent: spare.file() }, Some((spare, saved)))

@@ -84,6 +84,18 @@ fn a_repair_restores_a_damaged_or_missing_checkpoint_at_every_step() {
 }
 
 #[test]
+fn a_repair_restores_a_checkpoint_with_any_bad_bit() {
+    let intact = directory(SPARE, false);
+    for bit in 0..intact[0].bytes.len() * 8 {
+        let mut files = intact.clone();
+        files[0].bytes[bit / 8] ^= 1 << (bit % 8);
+        let error = recover(files.clone(), false).expect_err("damaged");
+        assert!(error.contains("from the previous checkpoint"), "bit {bit}: {error}");
+        assert_eq!(entries(&recover(files, true).expect("repaired")), [1, 2, 3, 4], "bit {bit}");
+    }
+}
+
+#[test]
 fn a_spare_with_a_gap_is_not_used() {
     // The second case is what a version without spares leaves.
     for (gone, expected) in [(&[SECOND][..], &[2, 4][..]), (&[FIRST, SECOND, THIRD], &[])] {
