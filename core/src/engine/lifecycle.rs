@@ -56,7 +56,7 @@ use campana_storage::{
         detail::{self, AlertState, Detail, Redirected, Timer},
         script::{Failure, LONG, Restart, RunningState},
     },
-    persist::{self, EarlierRuns, LastRollback, Saved},
+    persist::{self, EarlierRuns, Saved},
 };
 
 use super::{
@@ -169,7 +169,7 @@ impl Engine {
         let mut earlier_runs = saved.earlier_runs();
         if self.settings.capabilities.contains(&Capability::HostFiles) {
             // With this record, the next start relies on the seal of Alertmanager's file.
-            earlier_runs.rollback.get_or_insert(LastRollback::NONE);
+            earlier_runs.rollbacks.get_or_insert_default();
         }
         let counts = [
             (Part::Silences, saved.silences.len()),

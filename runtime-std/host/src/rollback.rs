@@ -80,11 +80,13 @@ pub(crate) struct Updater {
     directory: PathBuf,
     /// The hash of the last content of each file that the server has written or merged.
     known: Mutex<BTreeMap<&'static str, u64>>,
+    /// The error of each file's last update, which its retries do not log again.
+    errors: Mutex<BTreeMap<&'static str, Option<String>>>,
 }
 
 impl Updater {
     pub(crate) fn new(directory: &str) -> Self {
-        Self { directory: directory.into(), known: Mutex::default() }
+        Self { directory: directory.into(), known: Mutex::default(), errors: Mutex::default() }
     }
 
     /// Updates the files, if the directory has one of them. A file with records that the server
@@ -102,7 +104,11 @@ impl Updater {
                 events.iter().for_each(|event| log.write(event));
                 news.len() > before
             };
-            if let Err(err) = self.replace(name, &bytes, &mut has_news) {
+            let error = self.replace(name, &bytes, &mut has_news).err();
+            news.failed.extend(error.is_some().then_some(name));
+            let mut errors = self.errors.lock().unwrap_or_else(PoisonError::into_inner);
+            let last = errors.insert(name, error.clone()).flatten();
+            if let Some(err) = error.filter(|err| last.as_ref() != Some(err)) {
                 log.write(&Event::AlertmanagerFilesStale { err });
             }
         }

@@ -297,7 +297,7 @@ impl HeartbeatMonitor {
                 last,
                 expectation,
                 not_before,
-                rollback: state.downtime.last_rollback(),
+                rollbacks: state.downtime.rollbacks().into(),
                 failed_senders: Vec::new(),
             });
             self.schedules.push(schedule);
@@ -447,12 +447,7 @@ impl HeartbeatMonitor {
             }
             let continues = status.is_missing || status.last.is_failure();
             let since = if continues { status.timeout_at().min(now.wall) } else { now.wall };
-            status.last = Sign::Failed {
-                at: now.wall,
-                since,
-                beat: status.last_beat(),
-                failure: failure.clone(),
-            };
+            status.last = status.last.failed(now.wall, since, failure.clone());
             schedule.on_failure_changed(now);
         } else {
             status.last = Sign::Beat(now.wall);

@@ -25,7 +25,7 @@ use campana_model::alert::{
     Alert, Entry, Restored, Store,
     firing::{self, End, LastPost, RESENT_VALIDITY_MAX, Update},
 };
-use campana_storage::persist::{GroupMark, GroupState, LastRollback, LastRun, OwnEnd, RunLength};
+use campana_storage::persist::{GroupMark, GroupState, LastRun, OwnEnd, Rollbacks, RunLength};
 
 use super::{
     expiries::{Expiries, second_after},
@@ -65,7 +65,7 @@ pub struct Downtime {
     warm_up_ends: Instant,
     runs: Runs,
     /// `None` in a runtime that does not know Alertmanager's files.
-    last_rollback: Option<LastRollback>,
+    rollbacks: Option<Rollbacks>,
     /// The last time in which the process did not run: it ends at the start, or after a pause.
     period: Range<Timestamp>,
     /// When the shutdown began.
@@ -152,7 +152,7 @@ impl Downtime {
             started_at: now.wall,
             warm_up_ends: now.instant + warm_up,
             runs: Runs::new(now),
-            last_rollback: None,
+            rollbacks: None,
             period: now.wall..now.wall,
             stopping_at: None,
             awaits_posts_until: now.instant + warm_up,
@@ -239,18 +239,16 @@ impl Downtime {
         let marks = [self.mark(now.wall).into_pair()].into_iter();
         marks
             .chain(self.runs.records(now.instant))
-            .chain(self.last_rollback.map(LastRollback::encode))
+            .chain(self.rollbacks.iter().flat_map(Rollbacks::encode))
     }
 
-    /// Returns the last time in which Alertmanager has run in campana's place. It may be empty.
-    pub fn last_rollback(&self) -> Range<Timestamp> {
-        let LastRollback { left_at, returned_at } =
-            self.last_rollback.unwrap_or(LastRollback::NONE);
-        left_at..returned_at
+    /// Returns the last times in which Alertmanager has run in campana's place, oldest first.
+    pub fn rollbacks(&self) -> &[Range<Timestamp>] {
+        self.rollbacks.as_ref().map_or(&[], Rollbacks::periods)
     }
 
-    pub(super) const fn restore_rollback(&mut self, rollback: Option<LastRollback>) {
-        self.last_rollback = rollback;
+    pub(super) fn restore_rollbacks(&mut self, rollbacks: Option<Rollbacks>) {
+        self.rollbacks = rollbacks;
     }
 
     /// Returns the earlier runs that shorten the waits of this one.

@@ -98,7 +98,7 @@ impl State {
             .map(|heartbeat| heartbeat.grace());
         let has_rules = !self.config.inhibit_rules.is_empty();
         self.downtime.restore_runs(&runs.lengths, has_rules, graces.max().unwrap_or_default());
-        self.downtime.restore_rollback(runs.rollback);
+        self.downtime.restore_rollbacks(runs.rollbacks.clone());
         // Earlier releases did not record when they stopped running.
         if let Some(last_run) = runs.last {
             Downtime::restore(&mut self.alerts, last_run, &runs.own_ends);

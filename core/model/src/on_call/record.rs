@@ -349,19 +349,21 @@ impl Fields {
                 created_at: self.time("created")?,
             })),
             Id::Heartbeat(..) => {
-                let beat = self.time("beat");
+                let (beat, configured) = (self.time("beat"), self.time("configured"));
                 let failure = self.time("failed").map(|since| Sign::Failed {
                     at: self.time("failed-again").unwrap_or(since),
                     since,
                     beat,
+                    configured,
                     failure: self.failure(),
                 });
                 let last = failure.or(beat.map(Sign::Beat));
-                Content::Heartbeat(last.or(self.time("configured").map(Sign::Configured))?)
+                Content::Heartbeat(last.or(configured.map(Sign::Configured))?)
             }
             Id::Expectation(..) => Content::Expectation(Expectation {
                 rules: codec::take_numbers(&mut self.0, "rules").pop()?,
                 since: self.time("since")?,
+                previous_since: self.time("previous-since"),
                 awaited: self.awaited()?,
             }),
             Id::Sender(..) => Content::Sender(match self.time("failed") {
@@ -407,6 +409,7 @@ impl Fields {
             Content::Expectation(expectation) => {
                 codec::put_numbers(&mut self.0, "rules", [expectation.rules].into_iter());
                 self.put_time("since", expectation.since);
+                self.put_time("previous-since", expectation.previous_since);
                 self.put_awaited(expectation.awaited);
             }
             Content::Handoff(person, since) => {
@@ -422,10 +425,11 @@ impl Fields {
                 self.put_text("alerts", &PageAlert::encode_all(&page.alerts));
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
-            Content::Heartbeat(Sign::Failed { at, since, beat, failure }) => {
+            Content::Heartbeat(Sign::Failed { at, since, beat, configured, failure }) => {
                 // Released versions take `failed` as the start of the alert.
                 self.put_failure(*since, *at, failure);
                 self.put_time("beat", *beat);
+                self.put_time("configured", *configured);
             }
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
             Content::ListStart(at) => self.put_time("start", *at),

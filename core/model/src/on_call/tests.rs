@@ -89,6 +89,7 @@ fn overrides_group_counts_and_failed_jobs_in_format_1_are_read_and_expire() {
             at: at(7),
             since: at(7),
             beat: Some(at(3)),
+            configured: None,
             failure: job_result::FailureReason::Reported("".into()).into(),
         }))
     );

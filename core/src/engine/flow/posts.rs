@@ -76,7 +76,8 @@ impl Engine {
         let known = self.state.find_posted(batch);
         let mut repeated_resolutions = Vec::new();
         let mut refired = Vec::new();
-        let (rollback, mut began_anew) = (self.state.downtime().last_rollback(), Vec::new());
+        let rollback = self.state.downtime().rollbacks().last().cloned();
+        let mut began_anew = Vec::new();
         let mut fire_after_end = 0;
         let has_peers = self.replication.has_peers();
         for (posted, &known) in batch.iter().zip(&known) {
@@ -163,8 +164,7 @@ impl Engine {
             let starts_at = times.starts_at.at;
             if transition == Transition::New
                 && fires
-                && !rollback.is_empty()
-                && starts_at > rollback.start
+                && rollback.as_ref().is_some_and(|rollback| starts_at > rollback.start)
             {
                 began_anew.push((id, starts_at));
             }
@@ -173,8 +173,9 @@ impl Engine {
             }
         }
         self.state.recycle(known);
-        if !began_anew.is_empty() {
-            self.mark_forgotten_firings(now, &began_anew, rollback.end);
+        // The log still has the firing that a second migration has forgotten as delivered.
+        if let Some(rollback) = rollback.filter(|_| !began_anew.is_empty()) {
+            self.mark_new_firings(now, began_anew.into_iter(), rollback.end);
         }
         if let Some(starts) = self.state.take_reposted() {
             self.begin_new_firings(now, starts);
@@ -294,19 +295,18 @@ impl Engine {
         }
     }
 
-    /// Makes news of the alerts, each with its start, whose earlier firing the second migration
-    /// that was `migrated_at` has forgotten. The log still has that firing as delivered.
-    fn mark_forgotten_firings(
+    /// Makes news of alerts, each with its start, whose earlier firing is in a log entry from
+    /// `before` a time.
+    fn mark_new_firings(
         &mut self,
         now: Now,
-        alerts: &[(AlertId, Timestamp)],
-        migrated_at: Timestamp,
+        starts: impl Iterator<Item = (AlertId, Timestamp)>,
+        before: Timestamp,
     ) {
-        let alerts =
-            alerts.iter().filter_map(|(id, at)| Some((self.state.alerts().get(*id)?, *at)));
+        let alerts = starts.filter_map(|(id, at)| Some((self.state.alerts().get(id)?, at)));
         let config = self.state.config();
         for (key, entry) in
-            self.nflog.mark_earlier_firings(now, config, alerts, |_, at| at < migrated_at)
+            self.nflog.mark_earlier_firings(now, config, alerts, |_, at| at < before)
         {
             self.storage.note_record(now.instant, &key, &entry);
         }
@@ -361,14 +361,8 @@ impl Engine {
             self.report(now, &Observation::Restarted(id, new.end));
             self.state.flush_new_firing(now, id);
         }
-        let alerts = starts
-            .iter()
-            .filter_map(|(id, new)| Some((self.state.alerts().get(*id)?, new.starts_at.at)));
-        let records =
-            self.nflog.mark_earlier_firings(now, self.state.config(), alerts, |_, _| true);
-        for (key, entry) in &records {
-            self.storage.note_record(now.instant, key, entry);
-        }
+        let starts = starts.iter().map(|(id, new)| (*id, new.starts_at.at));
+        self.mark_new_firings(now, starts, Timestamp::MAX);
     }
 
     fn reject(&mut self, now: Now, posted: &alert::PostedRef<'_>, max: usize) {

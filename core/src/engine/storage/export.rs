@@ -5,7 +5,7 @@ use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 
 use campana_base::time::{Deadline, Instant, Reason, Timestamp, earliest};
-use campana_storage::persist::{self, News, SILENCES};
+use campana_storage::persist::{self, NFLOG, News, OVERLAP_MAX, SILENCES};
 
 use crate::engine::{Records, checkpoint::Checkpoint};
 
@@ -13,9 +13,8 @@ use crate::engine::{Records, checkpoint::Checkpoint};
 /// this leaves it as long again to stay within 10 s.
 const SILENCES_DELAY: Duration = Duration::from_secs(5);
 
-/// How long after a start an Alertmanager that is shutting down may write its files. Unless they
-/// are replaced after that, the start after a crash takes them for those of a rollback.
-const OVERLAP_MAX: Duration = Duration::from_secs(30);
+/// How long after a failed update of `nflog` the next one follows. It encodes the whole log.
+const LOG_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Maximum merges in a row during a shutdown, which another process could otherwise delay forever.
 /// At the limit the files stay that process's, and the next start merges them.
@@ -58,8 +57,8 @@ pub(in crate::engine) struct Exporter {
     is_log_due: bool,
     /// How many more merges a shutdown waits for; `None` before it.
     last_merges: Option<u8>,
-    /// When the update of both files is due that follows the start by [`OVERLAP_MAX`].
-    after_overlap: Option<Instant>,
+    /// When an update of both files is due: [`OVERLAP_MAX`] after the start, or as a retry.
+    both_due: Option<Instant>,
 }
 
 #[derive(Debug, Default)]
@@ -75,7 +74,7 @@ enum Stage {
 
 impl Exporter {
     pub(in crate::engine) fn enable(&mut self, now: Instant) {
-        (self.stage, self.after_overlap) = (Stage::Idle, Some(now + OVERLAP_MAX));
+        (self.stage, self.both_due) = (Stage::Idle, Some(now + OVERLAP_MAX));
     }
 
     pub(super) fn on_silence_changed(&mut self, now: Instant) {
@@ -99,12 +98,12 @@ impl Exporter {
     }
 
     fn next_at(&self) -> Option<Instant> {
-        earliest(self.due, self.after_overlap)
+        earliest(self.due, self.both_due)
     }
 
     pub(in crate::engine) fn begin(&mut self, state: Checkpoint) -> Export {
         (self.stage, self.due) = (Stage::Writing, None);
-        self.is_log_due |= self.after_overlap.take_if(|at| *at <= state.now.instant).is_some();
+        self.is_log_due |= self.both_due.take_if(|at| *at <= state.now.instant).is_some();
         Export { state, has_log: core::mem::take(&mut self.is_log_due) }
     }
 
@@ -115,6 +114,12 @@ impl Exporter {
             return false;
         }
         self.stage = Stage::Idle;
+        if news.failed.contains(&SILENCES) {
+            self.on_silence_changed(now);
+        }
+        if news.failed.contains(&NFLOG) {
+            self.both_due.get_or_insert(now + LOG_RETRY_DELAY);
+        }
         if !news.is_empty() {
             let (silences, nflog) = (news.silences.into(), news.nflog.into());
             self.continue_merge(now, Records { silences, nflog, ..Records::default() });

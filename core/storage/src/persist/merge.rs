@@ -18,7 +18,7 @@ use campana_model::{
 };
 
 use super::{
-    LastRollback, Recovery, Saved,
+    LastRun, Recovery, Rollbacks, Saved,
     error::ImportError,
     import::{self, NFLOG, SILENCES},
 };
@@ -26,6 +26,9 @@ use super::{
 /// How much newer than the state an `nflog` without a seal has to be, so that it is not the one
 /// which 0.7.0 wrote right after its checkpoint.
 const OWN_WRITE_DELAY_MAX: Duration = Duration::from_secs(10);
+
+/// How long after a start an Alertmanager that is shutting down may write its files.
+pub const OVERLAP_MAX: Duration = Duration::from_secs(30);
 
 /// Alertmanager's files in a data directory that also has campana's state.
 #[derive(Debug)]
@@ -38,8 +41,8 @@ pub struct AlertmanagerFiles {
     pub is_maintained: bool,
     /// When `nflog` was modified.
     pub nflog_modified: Timestamp,
-    /// When campana's own files were modified. A copy changes both times, so they count only for
-    /// the data of releases that recorded nothing better.
+    /// When campana's own files were modified. A copy changes both times, so they show a rollback
+    /// only in the data of releases that recorded nothing better.
     pub state_modified: Timestamp,
 }
 
@@ -57,13 +60,15 @@ pub struct SecondMigration {
     pub omitted: BTreeSet<u64>,
 }
 
-/// The records of Alertmanager's files that a running server lacks.
+/// The result of an update of Alertmanager's files: the records in them that the server lacks.
 #[derive(Debug, Default)]
 pub struct News {
     /// The silences.
     pub silences: Vec<Silence>,
     /// The log entries.
     pub nflog: Vec<(Key, Entry)>,
+    /// The names of the files that could not be updated.
+    pub failed: Vec<&'static str>,
 }
 
 impl News {
@@ -130,11 +135,18 @@ impl Recovery {
                 let (_, own) = import::export_entries(&self.saved);
                 own != bytes
             };
-            runs.rollback.is_some() || !entries.is_empty() || (is_later && differs())
+            runs.rollbacks.is_some() || !entries.is_empty() || (is_later && differs())
+        };
+        // A crash has kept the last run from merging a file that was written beside it.
+        let has_overlapped = |run: LastRun| {
+            self.saved.is_replayed
+                && runs.rollbacks.is_some()
+                && files.nflog_modified <= run.until.max(run.resumed_at + OVERLAP_MAX)
         };
         // Alertmanager replaces its file atomically, so damage alone is no sign of it.
-        let has_run =
-            unsealed.is_some_and(is_not_from_0_7) && (damage.is_none() || !entries.is_empty());
+        let has_run = unsealed.is_some_and(is_not_from_0_7)
+            && (damage.is_none() || !entries.is_empty())
+            && !runs.last.is_some_and(has_overlapped);
 
         // Alertmanager has had the time to forget a silence that was expired there.
         let may_forget = has_run && files.is_maintained && now.since(left_at) >= retention;
@@ -147,8 +159,10 @@ impl Recovery {
         let migration = SecondMigration { left_at, ..self.merge_entries(entries, retention) };
         if has_run {
             forget(self, &migration);
-            self.saved.groups.retain(|(mark, _)| *mark != LastRollback::MARK);
-            self.saved.groups.push(LastRollback { left_at, returned_at: now }.encode());
+            let mut rollbacks = runs.rollbacks.unwrap_or_default();
+            rollbacks.add(left_at..now);
+            self.saved.groups.retain(|(mark, _)| !Rollbacks::MARKS.contains(&mark.0));
+            self.saved.groups.extend(rollbacks.encode());
         }
         // The journal of the new run makes the state newer than the files, so save it first.
         if silences > 0 || self.saved.merged_after.is_some() {

@@ -5,11 +5,11 @@
 //! |---|---|---|---|
 //! | [`LastRun`] | 0 | Its end | Its start, in seconds |
 //! | [`RunLength`] | 1 to 32 | Its start | Its number and its length |
-//! | [`LastRollback`] | 33 | Its end | Its start, in nanoseconds |
+//! | [`Rollbacks`] | 33 to 40 | The end of one | Its start, in nanoseconds |
 //! | [`OwnEnd`] | The alert's hash | That end | 0 |
 
 use alloc::{collections::BTreeMap, vec::Vec};
-use core::time::Duration;
+use core::{ops::Range, time::Duration};
 
 use campana_base::time::Timestamp;
 
@@ -23,7 +23,7 @@ pub struct EarlierRuns {
     /// The lengths of the last runs, in no order.
     pub lengths: Vec<RunLength>,
     /// `None` on a new disk, and for releases that did not seal Alertmanager's `nflog`.
-    pub rollback: Option<LastRollback>,
+    pub rollbacks: Option<Rollbacks>,
     /// The [own ends](OwnEnd) of extended alerts, by their hashes.
     pub own_ends: BTreeMap<u64, Timestamp>,
 }
@@ -36,9 +36,12 @@ impl EarlierRuns {
             if *mark == LastRun::MARK {
                 let resumed_at = Timestamp::from_parts(state.flushes.cast_signed(), 0);
                 runs.last.get_or_insert(LastRun { resumed_at, until: state.next_flush });
-            } else if *mark == LastRollback::MARK {
-                let left_at = Timestamp::from_nanos(state.flushes.cast_signed());
-                runs.rollback = Some(LastRollback { left_at, returned_at: state.next_flush });
+            } else if Rollbacks::MARKS.contains(&mark.0) {
+                let period = Timestamp::from_nanos(state.flushes.cast_signed())..state.next_flush;
+                let rollbacks = runs.rollbacks.get_or_insert_default();
+                if !period.is_empty() {
+                    rollbacks.add(period);
+                }
             } else if let Some(length) = RunLength::decode(timer) {
                 runs.lengths.push(length);
             } else if state.flushes == 0 {
@@ -94,25 +97,34 @@ impl LastRun {
     }
 }
 
-/// The last time in which Alertmanager has run in campana's place.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LastRollback {
-    /// The time of campana's last state before it.
-    pub left_at: Timestamp,
-    /// The start that has ended it.
-    pub returned_at: Timestamp,
-}
+/// The last times in which Alertmanager has run in campana's place, oldest first. Each lasts from
+/// campana's last state before it to the start that has ended it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rollbacks(Vec<Range<Timestamp>>);
 
-impl LastRollback {
-    /// There has been no rollback.
-    pub const NONE: Self = Self { left_at: Timestamp::EPOCH, returned_at: Timestamp::EPOCH };
+impl Rollbacks {
+    /// Their marks. A heartbeat without a beat across more rollbacks than these is late.
+    pub(super) const MARKS: Range<u64> = RunLength::SLOTS as u64 + 1..RunLength::SLOTS as u64 + 9;
 
-    pub(super) const MARK: GroupMark = GroupMark(RunLength::SLOTS as u64 + 1);
+    /// Returns the times.
+    pub fn periods(&self) -> &[Range<Timestamp>] {
+        &self.0
+    }
 
-    /// Returns the group timer as which the rollback is stored.
-    pub const fn encode(self) -> (GroupMark, GroupState) {
-        let flushes = self.left_at.as_nanos().cast_unsigned();
-        (Self::MARK, GroupState { next_flush: self.returned_at, flushes })
+    pub(super) fn add(&mut self, period: Range<Timestamp>) {
+        self.0.push(period);
+        self.0.sort_by_key(|period| period.start);
+        self.0.drain(..self.0.len().saturating_sub(Self::MARKS.count()));
+    }
+
+    /// Returns the group timers as which they are stored. Without a rollback, an empty one says
+    /// that the release knows them.
+    pub fn encode(&self) -> impl Iterator<Item = (GroupMark, GroupState)> {
+        let none = self.0.is_empty().then_some(Timestamp::EPOCH..Timestamp::EPOCH);
+        Self::MARKS.zip(self.0.iter().cloned().chain(none)).map(|(mark, period)| {
+            let flushes = period.start.as_nanos().cast_unsigned();
+            (GroupMark(mark), GroupState { next_flush: period.end, flushes })
+        })
     }
 }
 

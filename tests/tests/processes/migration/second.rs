@@ -11,6 +11,9 @@ campana_tests::on_both! {
     a_rollback_of_days_keeps_only_what_is_known_to_fire: "needs Alertmanager",
     a_rollback_after_a_crash_has_the_last_silences: "needs Alertmanager",
     the_last_silences_of_an_overlapping_alertmanager_are_kept: "needs Alertmanager",
+    an_overlap_before_a_crash_is_no_second_migration: "needs Alertmanager",
+    a_job_counts_from_the_last_of_two_rollbacks: "needs Alertmanager",
+    a_failed_update_of_the_silences_is_repeated,
     an_export_does_not_hide_a_rollback: "needs Alertmanager",
     a_downtime_of_days_with_an_export_is_no_second_migration,
 }
@@ -128,6 +131,73 @@ fn assert_own_alerts_stay(server: &Program) {
     assert_eq!((values("heartbeat"), values("campana_page").len()), (vec!["fails"], 1));
 }
 
+/// Asserts that the timeout of the working job has only just begun.
+#[track_caller]
+fn assert_job_counts_from_now(server: &Program) {
+    let jobs: Vec<Value> = serde_json::from_str(&get(server, "/api/v2/heartbeats")).expect("JSON");
+    let works = jobs.iter().find(|job| job["name"] == "works").expect("listed");
+    let timeout = rfc3339::parse_rfc3339(works["dueAt"].as_str().expect("a time")).expect("valid");
+    assert!(timeout.at.since(campana_host::clock::wall()) > Duration::from_mins(50), "{works}");
+}
+
+fn a_job_counts_from_the_last_of_two_rollbacks(executable: &Path) {
+    let site = Site::left(executable, 2 * DAYS);
+    let alertmanager = Launcher::new(&tool("alertmanager"), &site.directory);
+    let roll_back = || {
+        let mut server = alertmanager.start();
+        post(&server, "/-/reload", b"");
+        assert_eq!(server.stop(), Ok(0));
+    };
+    roll_back();
+    let shim = Shim::new().expect("a directory");
+    shim.step_clock(-DAYS);
+    assert_eq!(shim.apply(site.campana.clone(), site.directory.path()).start().stop(), Ok(0));
+    roll_back();
+    let server = site.campana.start();
+    assert_job_counts_from_now(&server);
+
+    // An edit of its timeout does not bring the old beat back.
+    let jobs = "heartbeats: [{name: works, timeout: 2h}]";
+    fs::write(site.directory.path().join("more.yml"), jobs).expect("writable");
+    post(&server, "/-/reload", b"");
+    assert_job_counts_from_now(&server);
+}
+
+fn an_overlap_before_a_crash_is_no_second_migration(executable: &Path) {
+    let site = Site::left(executable, 0);
+    site.pager.behave(Behaviour::Responds(503));
+    let mut alertmanager = Launcher::new(&tool("alertmanager"), &site.directory).start();
+    post(&alertmanager, "/-/reload", b"");
+    let mut server = site.campana.start();
+    post_firing(&server, "Marker");
+    wait("the marker is notified", || notified(&site.hook, "Marker") == 1);
+    assert_eq!(alertmanager.stop(), Ok(0));
+    server.kill();
+
+    site.pager.behave(Behaviour::Responds(200));
+    let (refused, shim) = (site.pager.count(), Shim::new().expect("a directory"));
+    shim.step_clock(DAYS);
+    let server = shim.apply(site.campana.clone(), site.directory.path()).start();
+    assert_eq!(abandoned(&server), 0);
+    wait_count(&site.pager, refused + 1);
+}
+
+fn a_failed_update_of_the_silences_is_repeated(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let file = directory.path().join("data/silences");
+    fs::create_dir(directory.path().join("data")).expect("it is new");
+    fs::write(&file, "").expect("writable");
+    let server = plain(executable, directory.path(), "data").start();
+    wait("the start has written the files", || directory.path().join("data/nflog").exists());
+    fs::remove_file(&file).and_then(|()| fs::create_dir(&file)).expect("writable");
+    let id = add_silence(&server);
+    server.wait_lines(&["level=ERROR", "data/silences"]);
+    fs::remove_dir(&file).and_then(|()| fs::write(&file, "")).expect("writable");
+    // This ends before the update that follows each start by 30 s.
+    let timeout = Duration::from_secs(15);
+    campana_tests::cluster::wait("the file has it", &[], timeout, || has_silence(&file, &id));
+}
+
 fn a_short_rollback_forgets_only_what_has_ended(executable: &Path) {
     let site = Site::left(executable, 0);
     site.roll_back();
@@ -154,13 +224,7 @@ fn a_rollback_of_days_keeps_only_what_is_known_to_fire(executable: &Path) {
         assert_eq!(names, ["Firing"]);
         assert_eq!((site.pager.count(), abandoned(&server)), (refused, abandoned_now));
         assert_eq!(NAMES.map(|name| notified(&site.hook, name)), [3, 2, 1, 0]);
-        let jobs: Vec<Value> =
-            serde_json::from_str(&get(&server, "/api/v2/heartbeats")).expect("JSON");
-        let works = jobs.iter().find(|job| job["name"] == "works").expect("listed");
-        let timeout =
-            rfc3339::parse_rfc3339(works["dueAt"].as_str().expect("a time")).expect("valid");
-        let left = timeout.at.since(campana_host::clock::wall());
-        assert!(left > Duration::from_mins(50), "it counts from the migration: {works}");
+        assert_job_counts_from_now(&server);
         assert!(get(&server, "/api/v2/alerts").contains(r#""heartbeat":"fails""#));
         server.kill();
     }

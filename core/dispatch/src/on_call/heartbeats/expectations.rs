@@ -52,7 +52,9 @@ impl HeartbeatMonitor {
         if let Some(stored) = stored {
             status.expectation.merge(rules, &status.last, stored);
         }
-        status.expectation.excuse_rollback(rules, &status.rollback);
+        for rollback in &status.rollbacks {
+            status.expectation.excuse_rollback(rules, rollback);
+        }
         if !self.is_settled {
             schedule.expectation_at = now.instant + HEARTBEAT_SETTLE_RECHECK;
             return;

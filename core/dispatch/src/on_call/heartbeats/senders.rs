@@ -12,7 +12,7 @@ use campana_model::{
     on_call::{
         Heartbeat, Heartbeats, OnCallStore,
         heartbeat::{
-            FailedSender, Judgement, Sign,
+            FailedSender, Judgement,
             sender::{SenderFailure, other_senders},
         },
         job_result::Failure,
@@ -146,7 +146,7 @@ impl HeartbeatMonitor {
         let last = &mut Arc::make_mut(&mut self.statuses)[index].last;
         if !last.is_failure() && last.beat() < Some(report.at) {
             let SenderFailure { since, at, failure, .. } = report.clone();
-            *last = Sign::Failed { at, since, beat: last.beat(), failure };
+            *last = last.failed(at, since, failure);
             self.schedules[index].on_failure_changed(state.now);
             self.timers.set(index, state.now.instant);
         }

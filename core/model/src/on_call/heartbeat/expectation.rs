@@ -18,6 +18,8 @@ pub struct Expectation {
     pub rules: u64,
     /// When the first member loaded them.
     pub since: Timestamp,
+    /// When the first member loaded the settings that these have replaced, if that is known.
+    pub previous_since: Option<Timestamp>,
     /// What has to follow the last beat.
     pub awaited: Awaited,
 }
@@ -51,6 +53,8 @@ pub struct OwnExpectation {
     own: Expectation,
     /// Whether the last beat is older than the settings, and the earlier ones are unknown.
     is_provisional: bool,
+    /// Since when this process has monitored the heartbeat.
+    monitored_since: Timestamp,
 }
 
 impl Awaited {
@@ -116,6 +120,11 @@ impl Expectation {
     pub fn is_from_the_future(&self, now: Timestamp) -> bool {
         self.since > now + CLOCK_SKEW_MAX || self.awaited.is_ahead_of(now)
     }
+
+    /// Returns whether the same settings were edited after this, and have returned with `other`.
+    fn is_superseded_by(&self, other: &Self) -> bool {
+        self.rules == other.rules && Some(self.since) < other.previous_since
+    }
 }
 
 impl OwnExpectation {
@@ -128,10 +137,12 @@ impl OwnExpectation {
         now: Timestamp,
     ) -> Self {
         let awaited = Awaited::first(rules, &last.without_failure(), Timestamp::MIN);
-        let own = Expectation { rules: rules.digest(), since: now, awaited };
-        let mut new = Self { own, is_provisional: true };
+        let own = Expectation { rules: rules.digest(), since: now, previous_since: None, awaited };
+        let mut new = Self { own, is_provisional: true, monitored_since: now };
         if let Some(stored) = stored {
-            new.merge(rules, last, Expectation { since: stored.since.min(now), ..stored });
+            let (since, previous_since) =
+                (stored.since.min(now), stored.previous_since.min(Some(now)));
+            new.merge(rules, last, Expectation { since, previous_since, ..stored });
         }
         new
     }
@@ -147,7 +158,8 @@ impl OwnExpectation {
         let is_edit = digest != self.own.rules;
         if is_edit {
             let awaited = self.own.awaited.edited(rules, &last.without_failure(), now);
-            self.own = Expectation { rules: digest, since: now, awaited };
+            let previous_since = Some(self.own.since);
+            self.own = Expectation { rules: digest, since: now, previous_since, awaited };
         }
         is_edit
     }
@@ -174,15 +186,20 @@ impl OwnExpectation {
     }
 
     /// Learns from the expectation of a peer or of an earlier run. That of a later edit says
-    /// nothing until this member has the same settings.
+    /// nothing until this member has the same settings. If they have changed and returned, only a
+    /// member that was down meanwhile follows: one that ran with them knows its own runs.
     pub fn merge(&mut self, rules: RunRules<'_>, last: &Sign, other: Expectation) {
         let last = &last.without_failure();
         let is_same = other.rules == self.own.rules;
-        if other.since > self.own.since {
+        let was_missed = self.own.is_superseded_by(&other) && other.since <= self.monitored_since;
+        if !was_missed && (other.since > self.own.since || other.is_superseded_by(&self.own)) {
             return;
         }
         if is_same {
             self.own.since = other.since;
+            self.own.previous_since = self.own.previous_since.max(other.previous_since);
+        } else if self.is_provisional {
+            self.own.previous_since = self.own.previous_since.max(Some(other.since));
         }
         if other.awaited.follows(last) && (is_same || self.is_provisional) {
             self.own.awaited = match is_same {
@@ -199,7 +216,9 @@ impl OwnExpectation {
         if stored.rules != self.own.rules {
             return self.own.since > stored.since;
         }
-        self.own.since < stored.since || stored.awaited.is_met(&last.without_failure())
+        stored.is_superseded_by(&self.own)
+            || (self.own.since < stored.since && !self.own.is_superseded_by(stored))
+            || stored.awaited.is_met(&last.without_failure())
     }
 }
 

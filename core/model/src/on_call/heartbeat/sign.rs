@@ -1,6 +1,6 @@
 //! The last sign of a heartbeat's job, and the rules for merging those of members.
 
-use campana_base::time::Timestamp;
+use campana_base::time::{Timestamp, earliest};
 
 use crate::{
     nflog::notified::next,
@@ -25,6 +25,8 @@ pub enum Sign {
         since: Timestamp,
         /// The last beat.
         beat: Option<Timestamp>,
+        /// When it was first configured, if there is no beat. Earlier releases did not record it.
+        configured: Option<Timestamp>,
         /// What the last report said.
         failure: Failure,
     },
@@ -51,12 +53,28 @@ impl Sign {
         }
     }
 
-    /// Returns the sign that is left when a failure is cleared without a beat. If the job has never
-    /// sent one, its first failure stands for the time of the configuration.
+    /// Returns the time of the first configuration, if it is known and the job has sent no beat.
+    const fn configured(&self) -> Option<Timestamp> {
+        match self {
+            Self::Configured(at) => Some(*at),
+            Self::Beat(_) => None,
+            Self::Failed { configured, .. } => *configured,
+        }
+    }
+
+    /// Returns the sign after a `failure` that was reported `at` a time, and whose alert has the
+    /// start `since`.
+    pub const fn failed(&self, at: Timestamp, since: Timestamp, failure: Failure) -> Self {
+        Self::Failed { at, since, beat: self.beat(), configured: self.configured(), failure }
+    }
+
+    /// Returns the sign that is left when a failure is cleared without a beat.
     pub const fn without_failure(&self) -> Self {
         match *self {
             Self::Beat(at) | Self::Failed { beat: Some(at), .. } => Self::Beat(at),
-            Self::Configured(at) | Self::Failed { since: at, .. } => Self::Configured(at),
+            Self::Configured(at)
+            | Self::Failed { configured: Some(at), .. }
+            | Self::Failed { since: at, .. } => Self::Configured(at),
         }
     }
 
@@ -65,8 +83,8 @@ impl Sign {
         match self.clone() {
             Self::Configured(at) => Self::Configured(at.min(now)),
             Self::Beat(at) => Self::Beat(at.min(now)),
-            Self::Failed { at, since, beat, failure } => {
-                Self::Failed { at: at.min(now), since: since.min(now), beat, failure }
+            Self::Failed { at, since, failure, .. } => {
+                self.failed(at.min(now), since.min(now), failure)
             }
         }
     }
@@ -97,13 +115,16 @@ impl Sign {
     /// Completes a failure with an `earlier` sign that its member may not have known. The alert
     /// starts with the first failure that no beat has followed.
     fn after(&self, earlier: &Self) -> Self {
-        let Self::Failed { at, since, beat, failure } = self.clone() else {
+        let Self::Failed { at, since, beat, configured, failure } = self.clone() else {
             return self.beat().or(earlier.beat()).map_or_else(|| self.clone(), Self::Beat);
         };
         let beat = beat.max(earlier.beat());
         let earlier_since = if let Self::Failed { since, .. } = earlier { *since } else { since };
         let starts = [since, earlier_since].into_iter().filter(|start| Some(*start) > beat);
-        Self::Failed { at, since: starts.fold(at, Ord::min), beat, failure }
+        let since = starts.fold(at, Ord::min);
+        let configured = earliest(configured, earlier.configured());
+        let configured = configured.filter(|first| beat.is_none() && *first <= since);
+        Self::Failed { at, since, beat, configured, failure }
     }
 
     /// Returns the sign in a heartbeat's record; `None` for any other record.

@@ -29,8 +29,9 @@ pub struct HeartbeatStatus {
     pub expectation: OwnExpectation,
     /// The end of the grace period after a start.
     pub not_before: Timestamp,
-    /// The last time in which Alertmanager has run in campana's place, and taken no reports.
-    pub rollback: Range<Timestamp>,
+    /// The last times in which Alertmanager has run in campana's place, and taken no reports,
+    /// oldest first.
+    pub rollbacks: Vec<Range<Timestamp>>,
     /// The unlisted senders that have failed. Only the first heartbeat of a name has them.
     pub failed_senders: Vec<FailedSender>,
 }
@@ -60,8 +61,10 @@ impl HeartbeatStatus {
             (last, Awaited::Nothing | Awaited::Timeout(_)) => last.at() + tolerance,
         };
         // A timeout that had not passed at a rollback counts from the second migration.
-        let is_excused = self.rollback.start < own && self.last.at() < self.rollback.end;
-        if is_excused { own.max(self.rollback.end + tolerance) } else { own }
+        self.rollbacks.iter().fold(own, |own, rollback| {
+            let is_excused = rollback.start < own && self.last.at() < rollback.end;
+            if is_excused { own.max(rollback.end + tolerance) } else { own }
+        })
     }
 
     /// Returns when the alert is raised unless a beat arrives: after the timeout, and not during

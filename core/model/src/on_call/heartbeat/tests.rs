@@ -40,7 +40,7 @@ fn the_samples_of_format_1_are_written_and_read() {
     let failure = FailureReason::Reported("".into()).into();
     for (sign, field, timestamp) in [
         (Sign::Beat(AT), "beat", AT),
-        (Sign::Failed { at: AT, since: AT, beat: None, failure }, "failed", AT),
+        (Sign::Failed { at: AT, since: AT, beat: None, configured: None, failure }, "failed", AT),
         (Sign::Configured(AT), "configured", Timestamp::from_micros(15_379_869_184)),
     ] {
         let fields = [("format", 1), (field, 1_800_000_000_000_000_005)];

@@ -130,7 +130,8 @@ fn a_repeated_failure_is_read_and_written() {
         ),
         (&[("unreadable", "why")], FailureReason::Unreadable("why".into()).into()),
     ] {
-        let expected = Content::Heartbeat(Sign::Failed { at, since, beat: None, failure });
+        let expected =
+            Content::Heartbeat(Sign::Failed { at, since, beat: None, configured: None, failure });
         assert_eq!(read("campana/heartbeat", "-", &times, texts), expected);
     }
 }
@@ -144,10 +145,12 @@ fn an_expectation_is_read_and_written() {
         (&[("after", 2), ("run", 3)], &[], Awaited::Run { after, at }),
         (&[("after", 2), ("overdue", 3)], &[], Awaited::Overdue { after, since: at }),
     ] {
-        let times = [times, &[("since", 1)]].concat();
+        let times = [times, &[("since", 1), ("previous-since", 0)]].concat();
         let texts = [texts, &[("rules", "000000000000000a")]].concat();
         let content = read("campana/heartbeat-expectation", "-", &times, &texts);
-        assert_eq!(content, Content::Expectation(Expectation { rules: 10, since, awaited }));
+        let previous_since = Some(Timestamp::EPOCH);
+        let expected = Expectation { rules: 10, since, previous_since, awaited };
+        assert_eq!(content, Content::Expectation(expected));
     }
 }
 

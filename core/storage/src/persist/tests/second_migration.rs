@@ -16,7 +16,7 @@ fn state(logged_at: &[i64], has_rollback_record: bool) -> Saved {
         (key.into_owned(), logged.into_owned())
     };
     let mut groups = vec![LastRun { resumed_at: at(1), until: at(5000) }.encode()];
-    groups.extend(has_rollback_record.then(|| LastRollback::NONE.encode()));
+    groups.extend(Rollbacks::default().encode().filter(|_| has_rollback_record));
     Saved { nflog: logged_at.iter().map(logged).collect(), groups, ..Saved::default() }
 }
 
@@ -57,18 +57,41 @@ fn the_content_of_the_log_shows_whether_alertmanager_has_run() {
         assert_eq!(has_run, [expected, expected_for_0_7], "{case}");
     }
     let (saved, _) = merge(state(&[10], false), b"", &newer, 0);
-    let rollback = LastRollback { left_at: at(5000), returned_at: at(5500) };
-    assert_eq!(saved.earlier_runs().rollback, Some(rollback));
+    assert_eq!(saved.earlier_runs().rollbacks.expect("stored").periods(), [at(5000)..at(5500)]);
+}
+
+#[test]
+fn a_file_that_was_written_beside_a_run_that_has_crashed_shows_no_rollback() {
+    let (_, newer) = import::export_entries(&state(&[5100], true));
+    for (resumed_at, is_replayed, modified, expected) in [
+        (4990, true, 5020, false),
+        (4990, true, 5021, true),
+        (4990, false, 5020, true),
+        (1, true, 5000, false),
+        (1, true, 5001, true),
+    ] {
+        let mut saved = Saved { is_replayed, ..state(&[10], true) };
+        saved.groups[0] = LastRun { resumed_at: at(resumed_at), until: at(5000) }.encode();
+        let (saved, has_run) = merge(saved, b"", &newer, modified);
+        assert_eq!((has_run, saved.nflog.len()), (expected, 2), "{resumed_at} {modified}");
+    }
+}
+
+#[test]
+fn the_last_eight_rollbacks_are_kept() {
+    let (all, mut rollbacks) =
+        (Vec::from_iter((1..=9).map(|n| at(n)..at(n + 1))), Rollbacks::default());
+    all.iter().for_each(|period| rollbacks.add(period.clone()));
+    let stored = EarlierRuns::decode(&Vec::from_iter(rollbacks.encode()));
+    assert_eq!(stored.rollbacks.expect("stored").periods(), &all[1..]);
 }
 
 #[test]
 fn the_stored_rollback_and_the_seal_are_read() {
     let stored = (GroupMark(33), GroupState { next_flush: at(9), flushes: 7_000_000_000 });
-    let rollback = LastRollback { left_at: at(7), returned_at: at(9) };
-    assert_eq!(
-        (EarlierRuns::decode(&[stored]).rollback, rollback.encode()),
-        (Some(rollback), stored)
-    );
+    let rollbacks = EarlierRuns::decode(&[stored]).rollbacks.expect("stored");
+    assert_eq!(rollbacks.periods(), [at(7)..at(9)]);
+    assert_eq!(Vec::from_iter(rollbacks.encode()), [stored]);
     let seal = b"\x20\x0a\x1a\x0a\x0ccampana/seal\x12\x06\x0a\x01-\x12\x01-\x2a\x02\x08\x01\x12\x02\x08\x01";
     assert!(import::is_sealed(seal));
     assert_eq!(recover(vec![found(NFLOG, seal)], false).expect("imported").saved.nflog, []);

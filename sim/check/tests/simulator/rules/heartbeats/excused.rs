@@ -75,6 +75,29 @@ fn a_run_stays_excused_or_missed_when_the_windows_are_edited() {
 }
 
 #[test]
+fn a_member_that_was_down_while_a_window_came_and_went_knows_its_excused_runs() {
+    let (with, without) = (&holiday(), &extensions(DAILY, ""));
+    let (added, removed) = (20 * HOUR, DAY + 12 * HOUR);
+    let returns = (removed + HOUR, Start(1, without));
+    for edits in [
+        &[(added, Reload(0, with)), (removed, Reload(0, without)), returns][..],
+        &[(added, Reload(0, with)), (removed, Reload(0, without)), returns, (2 * DAY, Kill(0))],
+        &[(added, Reload(0, with)), (DAY, Kill(0)), (removed, Start(0, without)), returns],
+    ] {
+        let events = [&[MONDAY_RUN, (12 * HOUR, Kill(1))], edits].concat();
+        assert_eq!(pages(2, without, &events, NEXT_RUN_MISSED + 9), [NEXT_RUN_MISSED], "{edits:?}");
+    }
+}
+
+#[test]
+fn a_window_that_only_a_peer_has_had_excuses_nothing_on_a_member_that_ran_without_it() {
+    let (with, without) = (&holiday(), &extensions(DAILY, ""));
+    let (added, removed) = (20 * HOUR, DAY + 9 * HOUR + 30);
+    let events = [MONDAY_RUN, (added, Reload(1, with)), (removed, Reload(1, without))];
+    assert_eq!(pages(2, without, &events, DAY + 11 * HOUR), [DAY + 10 * HOUR]);
+}
+
+#[test]
 fn a_new_window_without_a_start_that_ends_within_a_day_excuses_nothing() {
     let job = "schedule: '10 * * * *', grace: 5m";
     let short = "{name: w, matchers: [heartbeat=job], until: 2027-01-11T00:30:00Z}";

@@ -6,7 +6,7 @@ use super::{
     Test, call, missing, restart, start,
     story::{
         Event::{Clear, Kill, Report, Start},
-        extensions, notifications,
+        extensions, notifications, pages,
     },
     with,
 };
@@ -83,6 +83,30 @@ fn clearing_is_no_beat() {
         assert_eq!(notified.last().map(|(minute, _)| *minute), Some(21), "{notified:?}");
         assert_eq!(alerts(notified), expected);
     }
+}
+
+#[test]
+fn clearing_is_no_beat_for_a_job_that_has_never_sent_one() {
+    for keys in ["timeout: 20m", "schedule: '15 * * * *', grace: 5m"] {
+        let text = &extensions(keys, "");
+        let restarted = [(7, Kill(0)), (7, Start(0, text))];
+        for (members, between) in [(1, &[][..]), (1, &restarted), (2, &[])] {
+            let events = [&[(5, Report(0, "/1"))], between, &[(12, Clear(members - 1, ""))]];
+            let found = pages(members as u32, text, &events.concat(), 50);
+            assert_eq!(found, [5, 20], "{keys} {events:?}");
+        }
+        // It was late before its failure, and still is.
+        let events = [(25, Report(0, "/1")), (30, Clear(0, ""))];
+        assert_eq!(notifications(1, text, &events, 55), [(20, "+".into())], "{keys}");
+    }
+}
+
+#[test]
+fn a_failure_is_notified_although_the_missed_run_before_it_was_muted() {
+    let window = "{name: w, matchers: [alertname=HeartbeatMissing], until: 2027-01-11T00:20:00Z}";
+    let text = &extensions("schedule: '10 * * * *', grace: 5m", window);
+    let events = [(21, Report(0, "/1")), (21, Report(0, "/0"))];
+    assert_eq!(alerts(notifications(1, text, &events, 40)), ["+", "-"]);
 }
 
 #[test]
