@@ -113,6 +113,7 @@ fn pages() -> Vec<Page> {
         "integrations",
         "loading",
         "on-call",
+        "packaging",
         "replies",
         "storage",
         "web-ui",

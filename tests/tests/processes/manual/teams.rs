@@ -4,13 +4,25 @@ use std::fs;
 
 use campana_tests::drivers::ctl;
 
+use super::tutorial::{protection, write_files};
+use crate::pki::Pki;
+
 #[test]
 fn the_files_are_valid_and_pass_their_tests() {
     let page = super::pages().into_iter().find(|page| page.name == "TEAMS.md");
     let (page, directory) = (page.expect("the page exists"), campana_tests::tempdir());
-    super::tutorial::write_files(&page, directory.path());
-    let check =
-        ["check-config", "--strict", "alertmanager.yml", "--config.extensions-file=teams.yml"];
+    write_files(&page, directory.path());
+    write_files(&protection(), directory.path());
+    let pki = Pki(directory.path());
+    pki.authority("ca");
+    pki.issue("ca", "server", &["127.0.0.1"]);
+    let check = [
+        "check-config",
+        "--strict",
+        "alertmanager.yml",
+        "--config.extensions-file=teams.yml",
+        "--web.config.file=web.yml",
+    ];
     let checked = ctl(&directory, &check);
     assert!(checked.code == 0 && !checked.err.contains("Warning"), "{}", checked.text());
     ctl(&directory, &["test", "teams.test.yml"]).success();

@@ -5,7 +5,16 @@ use std::{collections::BTreeSet, fs, path::Path};
 use campana_core::time::duration::parse_prometheus;
 use campana_tests::drivers::ctl;
 
-const GUIDES: [&str; 5] = ["DELIVERY", "DURABILITY", "HISTORY", "ON-CALL", "WEB-UI"];
+/// The pages with timelines, and the names of their tests.
+const GUIDES: [(&str, &str); 7] = [
+    ("DELIVERY", "delivery"),
+    ("DURABILITY", "durability"),
+    ("HISTORY", "history"),
+    ("ON-CALL", "on-call"),
+    ("SCHEDULES", "schedules"),
+    ("WEB-UI", "web-ui"),
+    ("reference/on-call", "on-call-rules"),
+];
 
 const HEADER: &str = "| Time | Event | Notification |\n|---|---|---|\n";
 
@@ -39,8 +48,9 @@ fn of_test(test: &str) -> Timeline {
             Some(("- {between", _)) => format!("by {}", clock(value(", ").expect("an end"))),
             _ => continue,
         };
+        let channel = value(" via: ").map(|via| format!("/{via}")).unwrap_or_default();
         match value(" receiver: ").or_else(|| value(" person: ")) {
-            Some(name) => timeline.notifications.insert((time, name.to_owned())),
+            Some(name) => timeline.notifications.insert((time, format!("{name}{channel}"))),
             None => timeline.events.insert(time),
         };
     }
@@ -58,8 +68,8 @@ fn clock(duration: &str) -> String {
 fn each_timeline_has_the_times_of_a_test_that_passes() {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let directory = campana_tests::tempdir();
-    for guide in GUIDES {
-        let file = docs.join(format!("timelines/{}.test.yml", guide.to_lowercase()));
+    for (guide, stem) in GUIDES {
+        let file = docs.join(format!("timelines/{stem}.test.yml"));
         ctl(&directory, &["test", &file.display().to_string()]).success();
 
         let page = fs::read_to_string(docs.join(format!("{guide}.md"))).expect("the guide exists");

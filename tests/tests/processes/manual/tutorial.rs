@@ -18,13 +18,26 @@ fn tutorial() -> Page {
     page.expect("the page exists")
 }
 
-/// Writes each YAML block to the file that its first line names.
+/// Returns the section to which the tutorial sends its reader for passwords.
+pub(super) fn protection() -> Page {
+    let page = super::pages().into_iter().find(|it| it.name == "PRODUCTION.md");
+    let page = page.expect("the page exists");
+    let section = page.text.split("\n## ").find(|it| it.starts_with("Protect the server\n"));
+    Page { text: section.expect("the section exists").to_owned(), ..page }
+}
+
+/// Writes each YAML block to the file that its first line names, or appends it if that line ends in
+/// `, continued`.
 pub(super) fn write_files(page: &Page, home: &Path) {
     fs::create_dir_all(home.join(".config/amtool")).expect("the directory is writable");
     for block in page.blocks(&["yaml"]) {
         let name = block.lines().next().and_then(|it| it.strip_prefix("# ")).expect("a file name");
-        let text = block.replace("HASH", HASH).replace("PASSWORD", "secret");
-        let path = home.join(name.trim_start_matches("~/"));
+        let mut text = block.replace("HASH", HASH).replace("PASSWORD", "secret");
+        let continued = name.strip_suffix(", continued");
+        let path = home.join(continued.unwrap_or(name).trim_start_matches("~/"));
+        if continued.is_some() {
+            text.insert_str(0, &fs::read_to_string(&path).expect("an earlier block has begun it"));
+        }
         fs::write(path, text).expect("the directory is writable");
     }
 }
@@ -44,6 +57,7 @@ fn the_server_needs_a_password_and_the_commands_of_the_drill_have_one() {
     let mut page = tutorial();
     page.text = page.text.replace("http://localhost:8080/chat", &chat.url());
     write_files(&page, home);
+    write_files(&protection(), home);
     let pki = Pki(home);
     pki.authority("ca");
     pki.issue("ca", "server", &["127.0.0.1"]);

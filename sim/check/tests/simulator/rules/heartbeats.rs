@@ -428,7 +428,7 @@ fn the_state_is_in_the_api_the_metrics_the_web_ui_and_history() {
     assert!(test.get("/api/v2/history/problems").contains("HeartbeatMissing"));
 }
 
-/// The dead man's switch of docs/MONITORING.md, which watches campana itself.
+/// The dead man's switch of docs/PRODUCTION.md, which watches campana itself.
 #[test]
 fn outgoing_beats_are_regular() {
     for (repeat_interval, period) in [("1m", 120), ("30s", 60)] {
