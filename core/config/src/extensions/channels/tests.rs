@@ -174,6 +174,11 @@ fn an_error_names_the_address_or_the_channel_once() {
         ("'+15555550102'", "ask bob", "11:43: people[1].addresses.sms: \"ask bob\" in to is not a"),
         ("'+15555550102'", "''", "people[1].addresses.sms: the address is empty"),
         ("'+15555550102'", "{file: n}", "people[1].addresses.sms: to cannot be read from a file"),
+        (
+            "schedules:",
+            "people: [{name: cem, addresses: {push: c}}]\nschedules:",
+            "people already set",
+        ),
         ("ann-topic", "[a, b]", "8:21: people[0].addresses.push: cannot unmarshal"),
         ("{file: bob.txt}", "{flie: b}", "people[1].addresses.push: field flie not found"),
         ("push: ann-topic", "psh: t", "people[0].addresses: unknown channel \"psh\"; did you mean"),

@@ -104,9 +104,12 @@ fn follow<'c>(
         let start = match progress.get(&hash) {
             // Otherwise each new firing would postpone the entries for as long as the alert flaps.
             Some(ListProgress::Unreached { start }) => *start,
-            // The key can have been failing since before this alert.
+            // The key can have been failing since before this alert, whose count has outlasted the
+            // flaps between two flushes.
             Some(ListProgress::Reached { .. }) | None => {
-                (pending.since - own_delay).max(firing.start)
+                let count = cx.records.count(&route.receiver, hash).unwrap_or_default();
+                let counted = count.since.or(count.ended_since);
+                (pending.since - own_delay).max(counted.unwrap_or(firing.start))
             }
         };
         progress.insert(hash, ListProgress::Unreached { start });

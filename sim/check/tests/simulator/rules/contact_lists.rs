@@ -258,6 +258,21 @@ fn routes_with_the_same_list_share_its_run_and_another_runs_beside_it() {
 }
 
 #[test]
+fn a_second_route_with_a_group_of_its_own_does_not_delay_the_list() {
+    let route = (
+        "group_interval: 60s}",
+        "group_interval: 60s, routes: [{continue: true}, \
+         {receiver: second, matchers: [alertname=A], group_wait: 40s}]}",
+    );
+    let second = (
+        "- {name: backup,",
+        "- {name: second, on_call: {schedule: db, via: urgent}}\n- {name: backup,",
+    );
+    let expected = "1 ann-push, 40 ann-push, 121 ann-sms, 121 ann-sms, 301 ann-call, 301 ann-call";
+    firing(1, &[route, second]).assert_sent(HOUR, expected);
+}
+
+#[test]
 fn a_replacement_takes_over_the_list() {
     let mut test = firing(1, &[]);
     test.post_at(200.0, "A/a", 0.0, 200.0);

@@ -72,16 +72,14 @@ fn first_page_of_flaps(test: &mut Test, from: f64, host: &str) -> Option<u64> {
 
 #[test]
 fn a_flapping_alert_reaches_the_next_entry() {
-    let mut test = started(1, &[]);
-    test.break_hosts(&["ann-push", "ann-sms"]);
-    let first = first_page_of_flaps(&mut test, 0.0, "ann-call");
-    assert!(first.is_some_and(|at| (301..=421).contains(&at)), "{first:?}");
-
     let late = ("{after: 5m, receiver: call}", "{after: 25m, receiver: call}");
-    let mut test = started(1, &[late]);
-    test.break_hosts(&["ann-push", "ann-sms"]);
-    let first = first_page_of_flaps(&mut test, 0.0, "ann-call");
-    assert!(first.is_some_and(|at| (1501..=1621).contains(&at)), "{first:?}");
+    let rare_flushes = ("group_interval: 60s", "group_interval: 5m");
+    for (edits, due) in [(&[][..], 301), (&[rare_flushes], 301), (&[late], 1501)] {
+        let mut test = started(1, edits);
+        test.break_hosts(&["ann-push", "ann-sms"]);
+        let first = first_page_of_flaps(&mut test, 0.0, "ann-call");
+        assert!(first.is_some_and(|at| (due..=due + 120).contains(&at)), "{edits:?}: {first:?}");
+    }
 }
 
 #[test]
