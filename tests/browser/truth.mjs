@@ -74,6 +74,21 @@ export const truth = {
     },
   ),
 
+  "the confirmation of an escalation keeps its names after the next one": scene(async ({ page, url, get }) => {
+    await fire(url, ["Disk"]);
+    await untilTrue(async () => (await notified(get)).length);
+    const confirmations = [];
+    for (const name of ["eli", "lea"]) {
+      await page.goto(`${url}/acknowledge?action=escalate`);
+      await page.fill("#author", "sam");
+      await page.click("button.escalate");
+      await see(page, `You escalated 1 alert to ${name}.`);
+      confirmations.push(page.url());
+    }
+    await page.goto(confirmations[0]);
+    assert.equal(await text(page, "#outcome"), "You escalated 1 alert to eli.");
+  }),
+
   "choosing a receiver keeps the name and the comment, and its page is not offered twice": scene(
     async ({ page, url, get }) => {
       await fire(url, ["Disk"]);
@@ -107,7 +122,9 @@ export const truth = {
 
   "the time of the next beat fits on the screen": scene(async ({ page, url, world }) => {
     await fetch(`${url}/api/v2/heartbeats/${EXTENSIONS.heartbeats[0].name}`);
+    await fetch(`${url}/api/v2/heartbeats/export/fail`);
     await page.goto(`${url}/status`);
+    await see(page, "missing for");
     await screenshot(page, `${world.name}-heartbeats-${world.look}`);
     const [frame, table] = await Promise.all(
       ["#heartbeats .wide", "#heartbeats table"].map((selector) => page.locator(selector).boundingBox()),

@@ -141,10 +141,7 @@ fn on_call(json: &mut Json, view: &View, now: Timestamp, why: &Explanation<'_>, 
         });
     }
     let Some((id, entry)) = view.alert_by_print(fingerprint) else { return };
-    let mut steps = view.escalation_steps(id, entry, now);
-    let is_muted = view.is_escalation_muted(id, entry, now);
-    steps.retain(|step| step.due_at <= now && !is_muted);
-    steps.extend(view.prediction(now).steps(id).into_iter().filter(|step| !step.is_first()));
+    let steps = view.prediction(now).escalation(id, entry);
     if steps.is_empty() {
         return;
     }

@@ -72,6 +72,16 @@ impl<'a> Prediction<'a> {
         steps
     }
 
+    /// Returns the steps that an unmuted alert has reached, and then those [to come](Self::steps),
+    /// without the first notifications of people.
+    pub fn escalation(&self, id: AlertId, entry: &Entry) -> Vec<DueStep> {
+        let mut steps = self.view.escalation_steps(id, entry, self.now);
+        let is_muted = self.view.is_escalation_muted(id, entry, self.now);
+        steps.retain(|step| step.due_at <= self.now && !is_muted);
+        steps.extend(self.steps(id).into_iter().filter(|step| !step.is_first()));
+        steps
+    }
+
     /// Returns the first of the [steps](Self::steps) of some alerts, and all others of that time.
     pub fn next_steps(&self, alerts: &[AlertId]) -> Vec<DueStep> {
         let mut next = Vec::<DueStep>::new();
@@ -180,9 +190,11 @@ impl<'a> Prediction<'a> {
         }
         uncounted.sort_unstable();
         for (_, group) in view.groups.iter().take_while(|_| !uncounted.is_empty()) {
-            let first = uncounted.partition_point(|(route, _)| *route < group.route);
-            let count = uncounted[first..].partition_point(|(route, _)| *route == group.route);
-            let wanted = &uncounted[first..first + count];
+            let Some((low, high)) = group.members.first().zip(group.members.last()) else {
+                continue;
+            };
+            let rest = &uncounted[uncounted.partition_point(|own| *own < (group.route, *low))..];
+            let wanted = &rest[..rest.partition_point(|own| *own <= (group.route, *high))];
             // Both lists are sorted, so search the longer one.
             let members = if wanted.len() < group.members.len() {
                 let ids = wanted.iter().map(|(_, id)| *id);

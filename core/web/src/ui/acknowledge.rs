@@ -25,7 +25,7 @@ use campana_config::{access::Permission, recipients::When};
 use campana_labels::{Matcher, Matchers, Mode, parse};
 use campana_model::{
     alert::{Entry, firing},
-    on_call::{Acknowledgement, acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
+    on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
     page_label::{is_page, names_page},
 };
 use campana_template::{LinkStamp, ShortLink};
@@ -198,7 +198,7 @@ fn reaches<'a>(
         let mut leads_there =
             |first: &Arc<str>| *known.entry(first.clone()).or_insert_with(|| search(first));
         cx.view.routes(id, entry).iter().map(|it| &config.tree.route(*it).receiver).any(|source| {
-            let mut steps = on_call::configured_steps(cx, source, &entry.alert.labels);
+            let mut steps = cx.view.schedule(cx.now).configured(source, &entry.alert);
             leads_there(source) || steps.any(|step| leads_there(&step.receiver))
         })
     }
@@ -272,6 +272,7 @@ fn page(
     let own_pages = firing.iter().filter_map(|entry| hand_pages::of_alert(cx, entry));
     let own_pages = hand_pages::newest_first(own_pages);
     open_pages.retain(|page| own_pages.iter().all(|own| own.id != page.id));
+    let released = released_by_all(cx, &firing);
     let main = html! {
         @if let Some(note) = note { p role="status" { (note) } }
         (access::limits(cx, Permission::Acknowledge))
@@ -284,7 +285,7 @@ fn page(
         }
         // The form comes first, so that its button is on a phone's first screen.
         div.split data-acknowledgements=(on_call::acknowledgement_ids(cx, &firing))
-            data-pages=[on_call::paged_on_release(cx, &released_by_all(cx, &firing))]
+            data-pages=[on_call::paged_on_release(cx, &released)]
             data-still-open=[hand_pages::still_open(cx, &open_pages)] {
             div {
                 @if let Some(button) = &button {
@@ -300,7 +301,7 @@ fn page(
                 (hand_pages::cards(cx, &own_pages))
                 (hand_pages::cards(cx, &open_pages))
                 (manual_escalations(cx, &firing))
-                (acknowledgements(cx, &firing, query))
+                (acknowledgements(cx, &firing, &released, query))
                 @if purpose == Purpose::Acknowledge {
                     p.line {
                         (escalate::link(cx, ids, &action))
@@ -323,7 +324,7 @@ fn last<'a>(query: &'a Query, name: &str) -> Option<&'a str> {
 /// Returns a query without some parameters, and without the outcome of the last action.
 fn without<'a>(query: &'a Query, names: &[&str]) -> Vec<(&'a str, &'a str)> {
     let pairs = query.iter().map(|(name, value)| (&**name, &**value));
-    let outcomes = [outcome::DONE, RefusedForm::PARAMETER];
+    let outcomes = [outcome::DONE, outcome::PAGED, RefusedForm::PARAMETER];
     pairs.filter(|(name, _)| !outcomes.contains(name) && !names.contains(name)).collect()
 }
 
@@ -339,11 +340,18 @@ fn frame(cx: Context<'_>, query: &Query, main: &Markup) -> Markup {
 }
 
 /// Shows the active acknowledgements of alerts, with a button for each that the user may expire.
-fn acknowledgements(cx: Context<'_>, firing: &[&Entry], query: &Query) -> Markup {
+/// `released` are the alerts that the end of them all would release.
+fn acknowledgements(
+    cx: Context<'_>,
+    firing: &[&Entry],
+    released: &[AlertId],
+    query: &Query,
+) -> Markup {
     let known = cx.view.acknowledgements();
     let all = firing.iter().flat_map(|it| known.all_active(it.nflog_hash, cx.now));
     let all: BTreeMap<_, _> = all.map(|it| ((it.starts_at, &it.id), it)).collect();
     let shown = firing.iter().map(|it| it.nflog_hash).collect();
+    let released = by_only_acknowledgement(cx, released);
     html! {
         @for it in all.values().take(PREVIEW_ALERTS_MAX) {
             form.card method="post" action=(cx.link(PATH, &outcome::about(query, &it.id)))
@@ -353,7 +361,12 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], query: &Query) -> Markup
                     p.text { bdi { (linked(&excerpt(&it.comment, ANNOTATION_TEXT_MAX))) } }
                 }
                 @let parts = on_call::parts_to_end(cx, it, firing);
-                @let released = released(cx, &[it], parts.as_ref());
+                @let is_ended = |hash: u64| {
+                    parts.as_ref().is_none_or(|own| own.contains(&on_call::part_of(cx, hash)))
+                };
+                @let own = released.get(&*it.id).into_iter().flatten();
+                @let released =
+                    Vec::from_iter(own.filter_map(|&(id, hash)| is_ended(hash).then_some(id)));
                 @for part in parts.iter().flatten() {
                     input type="hidden" name="part" value=(part.unwrap_or_default());
                 }
@@ -365,9 +378,8 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], query: &Query) -> Markup
                 }
                 @if cx.may_change(Permission::Acknowledge, &it.matcher_sets)
                     || cx.may(Permission::Acknowledge) && it.matcher_sets.iter().all(names_page) {
-                    @let others = on_call::other_alerts(it, &shown).filter(|hash| {
-                        parts.as_ref().is_none_or(|own| own.contains(&on_call::part_of(cx, *hash)))
-                    }).count();
+                    @let others =
+                        on_call::other_alerts(it, &shown).filter(|hash| is_ended(*hash)).count();
                     @if others > 0 {
                         p { "Unacknowledge also ends it for " (plural(others, "other alert")) "." }
                     }
@@ -388,36 +400,38 @@ fn release_button(cx: Context<'_>, id: &str, released: &[AlertId]) -> Markup {
     } } }
 }
 
-/// Returns the alerts that are released if the user ends some acknowledgements, or their `parts`.
-fn released(
-    cx: Context<'_>,
-    ended: &[&Arc<Acknowledgement>],
-    parts: Option<&BTreeSet<Option<&str>>>,
-) -> Vec<AlertId> {
+/// Returns the alerts that are released if the user ends all acknowledgements of the `shown` ones,
+/// which the script does together.
+fn released_by_all(cx: Context<'_>, shown: &[&Entry]) -> Vec<AlertId> {
+    let active = |entry: &Entry| cx.view.acknowledgements().all_active(entry.nflog_hash, cx.now);
+    let ended =
+        BTreeSet::from_iter(shown.iter().flat_map(|entry| active(entry)).map(|own| &own.id));
     if ended.is_empty() || cx.view.config.extensions().schedules.is_empty() {
         return Vec::new();
     }
     let is_released = |entry: &Entry| {
-        let mut active = cx.view.acknowledgements().all_active(entry.nflog_hash, cx.now).peekable();
-        active.peek().is_some()
-            && active.all(|own| ended.iter().any(|other| other.id == own.id))
-            && parts.is_none_or(|parts| parts.contains(&on_call::part_of(cx, entry.nflog_hash)))
+        let mut own = active(entry).peekable();
+        own.peek().is_some()
+            && own.all(|own| ended.contains(&own.id))
             && cx.is_open_to_user(Permission::Acknowledge, entry)
     };
-    cx.view
-        .alerts
-        .iter()
-        .filter(|(_, entry)| is_released(entry))
-        .map(|(id, _)| AlertId(id))
-        .collect()
+    let released = cx.view.alerts.iter().filter(|(_, entry)| is_released(entry));
+    released.map(|(id, _)| AlertId(id)).collect()
 }
 
-/// As [`released`], for all acknowledgements of some alerts, which the script ends together.
-fn released_by_all(cx: Context<'_>, alerts: &[&Entry]) -> Vec<AlertId> {
-    let known = cx.view.acknowledgements();
-    let active = alerts.iter().flat_map(|entry| known.all_active(entry.nflog_hash, cx.now));
-    let distinct = BTreeMap::from_iter(active.map(|own| (&own.id, own)));
-    released(cx, &Vec::from_iter(distinct.into_values()), None)
+/// Returns those of some alerts that have only one acknowledgement, with their hashes, by its ID.
+fn by_only_acknowledgement<'a>(
+    cx: Context<'a>,
+    alerts: &[AlertId],
+) -> BTreeMap<&'a str, Vec<(AlertId, u64)>> {
+    let mut found = BTreeMap::<_, Vec<_>>::new();
+    for (id, entry) in alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?))) {
+        let mut active = cx.view.acknowledgements().all_active(entry.nflog_hash, cx.now);
+        if let (Some(only), None) = (active.next(), active.next()) {
+            found.entry(&*only.id).or_default().push((id, entry.nflog_hash));
+        }
+    }
+    found
 }
 
 /// Returns the link to the past firings that the page's query is about.

@@ -19,13 +19,13 @@ use campana_model::{
     group::Group,
     health::{IntegrationKey, State},
     nflog::SkipReason,
-    on_call::Duty,
+    on_call::{DueStep, Duty},
     page_label::is_page,
     route::{GroupBy, Route},
 };
 use campana_snapshot::{
     explanation::Explanation,
-    forecast::{FORECAST_HORIZON, FORECAST_ITEMS_MAX, Forecast, STEP_REASON},
+    forecast::{FORECAST_HORIZON, FORECAST_ITEMS_MAX, Forecast, ForecastNotification, STEP_REASON},
 };
 use campana_storage::history::{HistoryFilter, RecordedHistory, StoredHistory};
 use campana_template::subject_of;
@@ -37,8 +37,8 @@ use super::{
     context::Context,
     firing,
     formatting::{
-        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, and, brief, equals, external_link, is_link, linked,
-        long, muting_intervals, plural, severity_of, short,
+        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, and, equals, external_link, is_link, linked, long,
+        muting_intervals, plural, severity_of, short,
     },
     hand_pages,
     layout::{self, Head, Tab, icon, severity_icon},
@@ -138,9 +138,9 @@ fn current_alert(
             }
             div {
                 (labels(cx, &alert.labels))
-                (annotations(&alert.annotations))
+                (annotations(&alert.labels, &alert.annotations))
                 (last_days(cx, &fingerprint, &alert.labels, history, days))
-                (routing(cx, &alert.labels))
+                (routing(cx, id, why.entry))
             }
         }
     };
@@ -278,15 +278,24 @@ fn receivers<'a>(
     all.into_iter()
 }
 
-/// Says when an alert escalates to a receiver, if it will.
-fn coming_step(cx: Context<'_>, (id, entry): (AlertId, &Entry), receiver: &str) -> Option<Markup> {
-    let mut steps = cx.prediction.steps(id).into_iter();
-    let step = steps.find(|step| cx.view.is_step_to(step, receiver, cx.now))?;
-    let condition = match cx.view.acknowledgement(entry, cx.now) {
-        Some(_) => " if the alert outlasts the acknowledgement",
-        None => " unless somebody acknowledges",
-    };
-    Some(html! { "will be notified at " (cx.time(step.due_at)) (condition) })
+/// Returns when an alert escalates to a receiver, if it will. A step after a scheduled mute is not
+/// among the `predicted` ones, and only the forecast has its time.
+fn coming_step(
+    cx: Context<'_>,
+    (group, receiver): (&Group, &str),
+    predicted: &[DueStep],
+    forecast: Option<&Forecast>,
+) -> Option<Timestamp> {
+    let step = predicted.iter().find(|step| cx.view.is_step_to(step, receiver, cx.now));
+    step.map(|step| step.due_at).or_else(|| {
+        let is_own = |next: &ForecastNotification| {
+            *next.receiver == *receiver
+                || *next.reason == *STEP_REASON
+                    && cx.view.roster().selects(receiver, &next.receiver, next.at)
+        };
+        let mut all = forecast?.first.iter().filter(|next| next.group_key == group.key);
+        all.find(|next| next.firing > 0 && is_own(next)).map(|next| next.at)
+    })
 }
 
 fn receiver_list(
@@ -295,22 +304,28 @@ fn receiver_list(
     (id, since): (AlertId, Timestamp),
     forecast: Option<&Forecast>,
 ) -> Markup {
+    let predicted = cx.prediction.steps(id);
+    let condition = match cx.view.acknowledgement(why.entry, cx.now) {
+        Some(_) => " if the alert outlasts the acknowledgement",
+        None => " unless somebody acknowledges",
+    };
     let mut lines = Vec::new();
     for (group, muted, receiver) in receivers(cx, why, id) {
-        let status = notified::delivery_status(cx, (group, receiver), &[id]);
-        // Whoever has got the alert keeps the role of that time.
-        let at = status.as_ref().and_then(DeliveryStatus::notified_at).unwrap_or(cx.now);
-        let duty = cx.view.duty((group, receiver), why.entry, at);
-        let Some(status) = status else {
+        // People have the role in which they have got the alert, or will get it.
+        let duty_at = |at| cx.view.duty((group, receiver), why.entry, at);
+        let Some(status) = notified::delivery_status(cx, (group, receiver), &[id]) else {
             if *receiver == cx.view.config.tree.route(group.route).receiver
                 && cx.view.config.discards(receiver)
             {
-                lines.push((receiver, duty, "to", "hush", html! { "has no integrations" }));
-            } else if let Some(text) = coming_step(cx, (id, why.entry), receiver) {
-                lines.push((receiver, duty, "to", "wait", text));
+                let text = html! { "has no integrations" };
+                lines.push((receiver, duty_at(cx.now), "to", "hush", text));
+            } else if let Some(at) = coming_step(cx, (group, receiver), &predicted, forecast) {
+                let text = html! { "will be notified at " (cx.time(at)) (condition) };
+                lines.push((receiver, duty_at(at), "to", "wait", text));
             }
             continue;
         };
+        let duty = duty_at(status.notified_at().unwrap_or(cx.now));
         let due = cx.view.next_notification(why, (group, receiver), forecast);
         let next = forecast.and_then(|forecast| {
             let mut predicted = forecast.first.iter();
@@ -371,7 +386,7 @@ fn receiver_list(
                 @let reasons = reasons(cx, why, (id, since), receiver, duty.as_ref());
                 li {
                     span class=(*class) {
-                        (icon(name)) bdi { (people::name(receiver, duty.as_ref())) }
+                        (icon(name)) bdi { (people::name(cx, receiver, duty.as_ref())) }
                     }
                     span {
                         (text) @if !reasons.is_empty() { small { bdi { (reasons.join(", ")) } } }
@@ -454,7 +469,7 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
         // The item is for the receiver's own integrations. The person's channel has another one.
         let schedules = &cx.view.config.extensions().schedules;
         let owner = schedules.owner(&item.receiver);
-        let mut who = people::name(owner.unwrap_or(&item.receiver), None);
+        let mut who = people::name(cx, owner.unwrap_or(&item.receiver), None);
         let is_other_channel =
             |name: &Arc<str>| *name != item.receiver && schedules.owner(name) == owner;
         if owner.is_some() && forecast.first.iter().any(|other| is_other_channel(&other.receiver)) {
@@ -591,8 +606,9 @@ fn describe_grouping(by: &GroupBy) -> String {
     }
 }
 
-/// Shows the alert's receivers and the matchers that route it to each.
-fn routing(cx: Context<'_>, labels: &Labels) -> Markup {
+/// Shows the alert's receivers with the matchers that route it to each, and then its steps.
+fn routing(cx: Context<'_>, id: AlertId, entry: &Entry) -> Markup {
+    let labels = &entry.alert.labels;
     let mut ids = Vec::new();
     cx.view.config.tree.matches(labels, &mut ids);
     let routes: Vec<&Route> = ids.iter().map(|id| cx.view.config.tree.route(*id)).collect();
@@ -616,12 +632,12 @@ fn routing(cx: Context<'_>, labels: &Labels) -> Markup {
                         }
                         span.soft { ", " (describe_grouping(&route.group_by)) }
                     }
-                    @for step in on_call::configured_steps(cx, &route.receiver, labels) {
-                        dt { bdi { (short(&step.receiver, 60)) } }
-                        dd {
-                            "escalation step, " (brief(step.after)) " after "
-                            bdi { (short(&route.receiver, 60)) }
-                        }
+                }
+                @for step in cx.prediction.escalation(id, entry) {
+                    dt { bdi { (short(&step.receiver, 60)) } }
+                    dd {
+                        bdi { (people::step_reason(cx, entry, &step).unwrap_or_default()) }
+                        @if cx.now < step.due_at { span.soft { ", at " (cx.time(step.due_at)) } }
                     }
                 }
             }

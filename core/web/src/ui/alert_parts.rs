@@ -4,7 +4,10 @@ use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::time::Duration;
 
 use campana_base::{hash::Fingerprint, time::Timestamp};
-use campana_labels::{Labels, job_output::OUTPUT_ANNOTATION};
+use campana_labels::{
+    Labels,
+    job_output::{HEARTBEAT_ALERT, OUTPUT_ANNOTATION},
+};
 use campana_storage::history::{Episode, Gap, HistoryFilter, RecordedHistory};
 use maud::{Markup, html};
 
@@ -94,7 +97,8 @@ pub(super) fn labels(cx: Context<'_>, labels: &Labels) -> Markup {
     }
 }
 
-pub(super) fn annotations(annotations: &Labels) -> Markup {
+pub(super) fn annotations(labels: &Labels, annotations: &Labels) -> Markup {
+    let is_heartbeat = labels.get("alertname") == Some(HEARTBEAT_ALERT);
     html! {
         @if !annotations.is_empty() {
             section.card aria-labelledby="notes" {
@@ -103,7 +107,7 @@ pub(super) fn annotations(annotations: &Labels) -> Markup {
                     @for (name, value) in annotations.iter() {
                         dt { bdi { (name) } }
                         // The output of a job has lines, and anybody's text may have got into it.
-                        @if name == OUTPUT_ANNOTATION {
+                        @if is_heartbeat && name == OUTPUT_ANNOTATION {
                             dd { pre.output { (value) } }
                         } @else {
                             dd { bdi { (linked(value)) } }

@@ -212,7 +212,7 @@ impl Firing<'_> {
                 }
                 div {
                     (alert_parts::labels(cx, labels))
-                    (alert_parts::annotations(annotations))
+                    (alert_parts::annotations(labels, annotations))
                     (alert_parts::last_days(cx, fingerprint, labels, Some(history), Some(7)))
                 }
             }

@@ -279,13 +279,14 @@ fn examine(
 
 impl ReceiverStatus {
     /// Returns the name of the receiver's person, or else its own.
-    fn name(&self) -> &str {
-        self.duty.as_ref().and_then(|it| it.person.as_deref()).unwrap_or(&self.receiver)
+    fn name<'a>(&'a self, cx: Context<'a>) -> &'a str {
+        let person = self.duty.as_ref().and_then(|duty| person(cx, &self.receiver, duty));
+        person.unwrap_or(&self.receiver)
     }
 
     /// Renders the receiver with an icon for its status.
     pub(super) fn show(&self, cx: Context<'_>) -> Markup {
-        let name = short(self.name(), 60);
+        let name = short(self.name(cx), 60);
         let (class, icon, meaning, more) = match &self.status {
             DeliveryStatus::Failing(since) => {
                 ("to bad", "bad", alloc::format!("failing for {}", cx.age(*since)), None)
@@ -317,6 +318,13 @@ impl ReceiverStatus {
     }
 }
 
+/// Returns the person who gets the notifications of a receiver. A contact list can have the address
+/// of a colleague, so that may not be the person of the `duty`.
+pub(super) fn person<'a>(cx: Context<'a>, receiver: &str, duty: &'a Duty) -> Option<&'a str> {
+    let addressee = cx.view.config.extensions().schedules.addressee(receiver);
+    addressee.map(|person| &*person.name).or(duty.person.as_deref())
+}
+
 /// Renders up to two receivers. Failing ones come first.
 pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Markup {
     let room = if all.len() > 2 { 1 } else { 2 };
@@ -324,7 +332,7 @@ pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Markup {
     html! {
         @for to in all.iter().take(room) { (to.show(cx)) }
         @if rest > 0 {
-            @let names: Vec<&str> = all[room..].iter().map(ReceiverStatus::name).collect();
+            @let names: Vec<&str> = all[room..].iter().map(|to| to.name(cx)).collect();
             span.to title=(names.join(", ")) { "and " (rest) " more" }
         }
         @if all.is_empty() { span.to { "not notified" } }

@@ -5,11 +5,7 @@ use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
 
 use campana_base::id::AlertId;
 use campana_config::access::Permission;
-use campana_labels::Labels;
-use campana_model::{
-    alert::Entry,
-    on_call::{Acknowledgement, EscalationStep},
-};
+use campana_model::{alert::Entry, on_call::Acknowledgement};
 use maud::{Markup, html};
 
 use super::{
@@ -183,17 +179,4 @@ pub(super) fn release_label(cx: Context<'_>, alerts: &[AlertId]) -> Markup {
         "Unacknowledge"
         @if let Some(who) = paged_on_release(cx, alerts) { " and page " bdi { (who) } }
     } }
-}
-
-/// Returns the steps that follow a notification to `source` of an alert with these labels, the
-/// earliest first.
-pub(super) fn configured_steps<'a>(
-    cx: Context<'a>,
-    source: &'a str,
-    labels: &'a Labels,
-) -> impl Iterator<Item = &'a EscalationStep> {
-    let policies = cx.view.config.extensions().steps.matching(source, labels);
-    let mut steps = Vec::from_iter(policies.flat_map(|it| &it.steps));
-    steps.sort_by_key(|it| it.after);
-    steps.into_iter()
 }

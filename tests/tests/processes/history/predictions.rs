@@ -1,8 +1,9 @@
 //! Rows, headlines, buttons and the routing tester name those whom the engine then pages.
 
-use serde_json::json;
+use campana_core::time::rfc3339::utc_millis;
+use serde_json::{Value, json};
 
-use super::{json_of, recording::Recording};
+use super::{Request, json_of, recording::Recording};
 
 pub(super) const DISK: [(&str, &str); 1] = [("alertname", "Disk")];
 
@@ -50,6 +51,27 @@ receivers:
 - {name: dee-push, log_configs: [{}]}
 - {name: lea-push, log_configs: [{}]}";
 
+/// Returns the extensions, in which ann's list goes on to a receiver after two minutes.
+fn with_contact_list(second: &str) -> String {
+    let list = format!("{{push: [ann-push, {{after: 2m, receiver: {second}}}]}}");
+    EXTENSIONS.replace("{push: ann-push}", &list) + "\n- {name: ann-sms, log_configs: [{}]}"
+}
+
+fn acknowledgement() -> Value {
+    json!({
+        "matchers": [{"name": "alertname", "value": "Disk", "isRegex": false}],
+        "createdBy": "ann", "duration": "30m",
+    })
+}
+
+pub(super) fn silence(author: &str, from: &str, until: &str) -> Value {
+    json!({
+        "matchers": [{"name": "alertname", "value": "Disk", "isRegex": false}],
+        "startsAt": format!("2026-01-05T{from}:00Z"), "endsAt": format!("2026-01-05T{until}:00Z"),
+        "createdBy": author, "comment": "upgrade",
+    })
+}
+
 #[track_caller]
 pub(super) fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "{part:?} is not in:\n{text}");
@@ -89,12 +111,88 @@ fn no_step_is_promised_during_a_silence_that_is_still_to_begin() {
     let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
     recording.fire(&DISK).at(60);
     assert_has(&recording.read("/"), "next: ann (backup) at 08:00");
-    let silence = json!({
-        "matchers": [{"name": "alertname", "value": "Disk", "isRegex": false}],
-        "startsAt": "2026-01-05T07:30:00Z", "endsAt": "2026-01-05T12:00:00Z",
-        "createdBy": "ann", "comment": "planned",
-    });
-    assert_lacks(&recording.post_json("/api/v2/silences", &silence).read("/"), "next:");
+    recording.post_json("/api/v2/silences", &silence("ann", "07:30", "12:00"));
+    assert_lacks(&recording.read("/"), "next:");
+}
+
+#[test]
+fn a_step_that_a_pending_silence_delays_is_listed_with_its_later_time() {
+    let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
+    recording.fire(&DISK).at(60).post_json("/api/v2/silences", &silence("ann", "06:30", "06:40"));
+    let text = recording.read(&Recording::page_of(&DISK));
+    assert_has(&text, "leawill be notified at 09:40 unless somebody acknowledges");
+    let first = recording.at(4 * 3600).received().iter().find(|sent| &*sent.receiver == "lea-push");
+    assert_eq!(utc_millis(first.expect("a page").at), "2026-01-05T09:40:00.000Z");
+}
+
+#[test]
+fn a_coming_page_has_the_role_of_its_time() {
+    let labels = [("alertname", "Disk"), ("hours", "office")];
+    let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
+    // Until 07:00, cem is the backup.
+    let text = recording.fire(&labels).at(600).read(&Recording::page_of(&labels));
+    assert_has(&text, "cem (on call)will be notified at 09:00");
+}
+
+#[test]
+fn the_routing_card_has_the_steps_of_the_explanation() {
+    let labels = [("alertname", "Disk"), ("hours", "office")];
+    let (mut recording, page) =
+        (Recording::on_monday(MAIN, &with_contact_list("ann-sms")), Recording::page_of(&labels));
+    // The office closes at 17:00, between the two steps.
+    recording.at(8 * 3600 + 1800).fire(&labels).at(8 * 3600 + 1860);
+    let text = recording.read(&page);
+    let (_, card) = text.rsplit_once("Routing").expect("a card");
+    let steps = "db-backupescalation step after 2h, at 16:30\
+                 ann-smsescalation step after 2h, contact list after 2m, at 16:32Show in";
+    assert_has(card, steps);
+    let explained = json_of(recording.get(&format!("/api/v2{page}/explain"), "").as_bytes());
+    let steps = explained["escalation"].as_array().expect("steps").iter();
+    assert_eq!(Vec::from_iter(steps.map(|step| &step["receiver"])), ["db-backup", "ann-sms"]);
+}
+
+#[test]
+fn the_end_of_an_acknowledgement_pages_nobody_during_group_wait() {
+    let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
+    recording.fire(&DISK).at(1).post_json("/api/v2/acknowledgements", &acknowledgement()).at(2);
+    for path in ["/", "/acknowledge"] {
+        let text = recording.read(path);
+        assert_has(&text, "Unacknowledge");
+        assert_lacks(&text, "Unacknowledge and page");
+    }
+    let id = recording.view().acknowledgements().iter().next().expect("one").id.clone();
+    assert!(recording.request(Request::ExpireAcknowledgement(id)).at(9).received().is_empty());
+}
+
+#[test]
+fn an_acknowledgement_that_another_outlasts_pages_nobody_by_its_end() {
+    let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
+    recording.fire(&DISK).at(60).post_json("/api/v2/acknowledgements", &acknowledgement());
+    // Only this one covers the alert of dee's team.
+    let both = json!({"matchers": [{"name": "alertname", "value": "Disk", "isRegex": false}], "createdBy": "cem"});
+    recording.fire(&[("alertname", "Disk"), ("teams", "both")]).at(120);
+    let page = recording.post_json("/api/v2/acknowledgements", &both).get("/acknowledge", "");
+    let buttons = page.split("name=\"expire\"").skip(1);
+    let pages = buttons.map(|rest| rest.split_once("</button>").expect("an end").0.contains("dee"));
+    assert_eq!(Vec::from_iter(pages), [false, true]);
+    assert_eq!(page.matches("Unacknowledge and page").count(), 1);
+}
+
+#[test]
+fn a_page_is_not_offered_again_because_it_lacks_a_silenced_alert() {
+    let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
+    for host in ["a", "b"] {
+        recording.fire(&[("alertname", "Disk"), ("host", host)]);
+    }
+    let form = "/acknowledge?action=escalate&filter=alertname%3DDisk&to=web-duty";
+    let button = "Page web-duty and dee (on call) now";
+    assert_has(&recording.silence("host=b", "ann", "known").at(60).read(form), button);
+    let mut request = acknowledgement();
+    request.as_object_mut().expect("an object").remove("duration");
+    request["receiver"] = json!("web-duty");
+    let text = recording.post_json("/api/v2/escalations", &request).at(70).read(form);
+    assert_has(&text, "web-duty already has an unanswered page");
+    assert_lacks(&text, button);
 }
 
 #[test]
@@ -102,8 +200,11 @@ fn the_end_of_an_acknowledgement_names_everybody_whom_it_pages() {
     let labels = [("alertname", "Disk"), ("teams", "both")];
     let (mut recording, page) =
         (Recording::on_monday(MAIN, EXTENSIONS), Recording::page_of(&labels));
-    let body = json!({"matchers": [{"name": "alertname", "value": "Disk", "isRegex": false}], "createdBy": "ann", "duration": "30m"});
-    recording.fire(&labels).at(60).post_json("/api/v2/acknowledgements", &body).at(120);
+    recording
+        .fire(&labels)
+        .at(60)
+        .post_json("/api/v2/acknowledgements", &acknowledgement())
+        .at(120);
     let everybody = "ann (on call) and dee (on call)";
     for path in ["/", &page] {
         let text = recording.read(path);
@@ -117,7 +218,7 @@ fn the_end_of_an_acknowledgement_names_everybody_whom_it_pages() {
 
     let known = recording.received().len();
     let id = recording.view().acknowledgements().iter().next().expect("one").id.clone();
-    recording.request(super::Request::ExpireAcknowledgement(id)).at(130);
+    recording.request(Request::ExpireAcknowledgement(id)).at(130);
     let mut paged =
         Vec::from_iter(recording.received()[known..].iter().map(|sent| &*sent.receiver));
     paged.sort_unstable();
@@ -149,11 +250,8 @@ fn the_routing_tester_refuses_two_values_of_a_label() {
 
 #[test]
 fn the_entries_of_a_contact_list_are_predicted_and_recorded() {
-    let list = "{push: [ann-push, {after: 2m, receiver: ann-sms}]}";
-    let extensions =
-        EXTENSIONS.replace("{push: ann-push}", list) + "\n- {name: ann-sms, log_configs: [{}]}";
     let (mut recording, page) =
-        (Recording::on_monday(MAIN, &extensions), Recording::page_of(&DISK));
+        (Recording::on_monday(MAIN, &with_contact_list("ann-sms")), Recording::page_of(&DISK));
     let tester = recording.read("/status?labels=alertname%3DDisk");
     assert_has(
         &tester,
@@ -175,4 +273,39 @@ fn the_entries_of_a_contact_list_are_predicted_and_recorded() {
     let text = recording.at(200).read(&page);
     assert_has(&text, "ann (on call), paged 06:02, no answer · contact list after 2m");
     assert_has(&text, "06:02ann (on call) was notified via ann-sms");
+}
+
+#[test]
+fn the_form_that_pages_a_team_follows_its_contact_list() {
+    let mut recording = Recording::on_monday(MAIN, &with_contact_list("ann-sms"));
+    let text = recording.read("/page");
+    assert_has(&text, "db-dutywakes ann (on call), then ann (on call) via ann-sms after 2m");
+    let page = json!({"receiver": "db-duty", "summary": "help", "createdBy": "lea"});
+    let received = recording.post_json("/api/v2/pages", &page).at(600).received().iter();
+    let got = received.map(|sent| format!("{} {}", &utc_millis(sent.at)[11..16], sent.receiver));
+    assert_eq!(Vec::from_iter(got), ["06:00 ann-push", "06:02 ann-sms"]);
+}
+
+#[test]
+fn a_colleagues_address_in_a_contact_list_is_shown_as_theirs() {
+    let extensions = with_contact_list("bob/sms").replace(
+        "people:\n",
+        "channels: [{name: sms, log_configs: [{}]}]\npeople:\n- {name: bob, addresses: {sms: b}}\n",
+    );
+    let (mut recording, page) =
+        (Recording::on_monday(MAIN, &extensions), Recording::page_of(&DISK));
+    let text = recording.fire(&DISK).at(60).read(&page);
+    assert_has(&text, "Next: bob (for ann) via bob/sms at 06:02.");
+    assert_has(&text, "bob (for ann)will be notified at 06:02");
+    let text = recording.at(200).read(&page);
+    assert_has(&text, "bob (for ann), paged 06:02, no answer");
+    assert_has(&text, "bob (for ann)notified at 06:02");
+    assert_has(&text, "06:02bob (for ann) was notified via bob/sms");
+    assert_has(&recording.get("/", ""), "<bdi>bob</bdi>");
+
+    // Both are woken if the colleague is first in the list, and the person with them.
+    let at_once =
+        extensions.replace("[ann-push, {after: 2m, receiver: bob/sms}]", "[bob/sms, ann-push]");
+    let text = Recording::on_monday(MAIN, &at_once).read("/page");
+    assert_has(&text, "db-dutywakes ann (on call) and bob (for ann)");
 }

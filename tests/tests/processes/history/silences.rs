@@ -1,20 +1,12 @@
 //! Silences and roles in the timeline of an alert: on its pages, in their copy, and in campanactl.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{
     Request, ctl,
-    predictions::{DISK, EXTENSIONS, MAIN, assert_has, assert_lacks},
+    predictions::{DISK, EXTENSIONS, MAIN, assert_has, assert_lacks, silence},
     recording::Recording,
 };
-
-fn silence(author: &str, from: &str, until: &str) -> Value {
-    json!({
-        "matchers": [{"name": "alertname", "value": "Disk", "isRegex": false}],
-        "startsAt": format!("2026-01-05T{from}:00Z"), "endsAt": format!("2026-01-05T{until}:00Z"),
-        "createdBy": author, "comment": "upgrade",
-    })
-}
 
 /// Returns the lines of `campanactl history` with each list of arguments, without IDs.
 fn printed<const N: usize>(recording: Recording, arguments: [&[&str]; N]) -> [String; N] {
@@ -75,6 +67,17 @@ fn an_extension_and_an_expiry_are_not_further_silences_of_its_creator() {
         assert_has(&text, "06:10 silence extended: alertname=\"Disk\" until 07:30\n");
         assert_has(&text, "06:20 silence expired: alertname=\"Disk\"\n");
     }
+}
+
+#[test]
+fn a_lane_of_history_names_who_has_silenced_and_not_a_later_editor() {
+    let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
+    recording.fire(&DISK).at(60).post_json("/api/v2/silences", &silence("ann", "06:01", "06:30"));
+    let mut edit = silence("lea", "06:01", "07:30");
+    edit["id"] = json!(*recording.view().silences.iter().next().expect("one").id.0);
+    recording.at(600).post_json("/api/v2/silences", &edit).at(1200);
+    assert_has(&recording.read(&Recording::page_of(&DISK)), "06:01Silenced by ann until 06:30");
+    assert_has(&recording.read("/history?range=day"), "silenced by ann from 06:01");
 }
 
 #[test]

@@ -60,6 +60,28 @@ fn an_alert_without_a_start_has_one_age() {
 }
 
 #[test]
+fn only_the_output_of_a_job_is_shown_without_links() {
+    let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
+    for (name, is_link) in [("Disk", true), ("HeartbeatMissing", false)] {
+        let annotations = json!({"output": "See https://wiki.example/a"});
+        let alert = json!([{"labels": {"alertname": name}, "annotations": annotations}]);
+        let path = Recording::page_of(&[("alertname", name)]);
+        let page = recording.post_json("/api/v2/alerts", &alert).get(&path, "");
+        assert_eq!(page.contains("href=\"https://wiki.example/a\""), is_link, "{name}");
+        assert_eq!(page.contains("<pre class=\"output\">"), !is_link, "{name}");
+    }
+}
+
+#[test]
+fn charts_show_the_last_minutes() {
+    let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
+    let week = recording.fire(&DISK).at(240).get(&(Recording::page_of(&DISK) + "?days=7"), "");
+    assert_has(&week, r#"x="99.20%" width="0.80%""#);
+    let chart = recording.read("/history?from=2026-01-05T06:00&to=2026-01-05T06:04");
+    assert_has(&chart, "06:0106:0206:03");
+}
+
+#[test]
 fn one_of_takes_commas() {
     let mut recording = Recording::on_monday(MAIN, EXTENSIONS);
     for host in ["web-1", "web-2", "web-3"] {
