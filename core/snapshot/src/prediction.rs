@@ -320,7 +320,9 @@ impl<'a> Prediction<'a> {
                 before.any(|(count, at)| count == BOUNDARIES_MAX || window.is_active(intervals, at))
             })
         };
+        // Whomever an entry of a contact list selects has an entry too.
         let contacts = view.roster().contacts(&step.receiver, step.due_at);
+        let contacts = contacts.take_while(|_| step.entry.is_none());
         let own = (!step.is_first()).then_some(&step.receiver);
         let at_once = contacts.filter_map(|(delay, name)| delay.is_zero().then_some(name));
         let mut senders = at_once.chain(own).filter_map(|name| view.config.receiver(name));

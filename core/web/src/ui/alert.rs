@@ -374,7 +374,11 @@ fn receiver_list(
         Vec::from_iter(lines.iter().filter_map(|it| it.1.as_ref()?.selected_by.clone()));
     let has_integrations =
         |name| cx.view.config.receiver(name).is_some_and(|it| !it.integrations.is_empty());
-    lines.retain(|it| !selecting.contains(it.0) || has_integrations(it.0));
+    let schedules = &cx.view.config.extensions().schedules;
+    lines.retain(|(receiver, duty, ..)| {
+        let is_selecting_entry = duty.is_some() && schedules.target(receiver).is_some();
+        !(selecting.contains(receiver) || is_selecting_entry) || has_integrations(receiver)
+    });
     html! {
         @if lines.is_empty() {
             p { @if why.entry.alert.is_resolved(cx.now) {

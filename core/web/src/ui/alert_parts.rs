@@ -25,6 +25,9 @@ const FIRINGS_MAX: usize = 8;
 /// The maximum number of gaps that a page lists.
 const GAPS_MAX: usize = 5;
 
+/// The minimum width of a firing's bar, in percent of the chart.
+const BAR_PERCENT_MIN: f64 = 0.8;
+
 /// Returns the link to the firing of an alert that was in progress at a time.
 pub(super) fn firing_link(cx: Context<'_>, alert: Fingerprint, at: Timestamp) -> String {
     cx.link(&format!("/alerts/{alert}/{}", at.as_micros().div_euclid(1000)), &[])
@@ -181,9 +184,9 @@ fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
             svg.t.week role="img" aria-label=(text) {
                 rect.night width="100%" height="20" {}
                 @for (begin, end) in fired.iter().take(500) {
-                    @let x = position((*begin).max(from));
+                    @let x = position((*begin).max(from)).min(100.0 - BAR_PERCENT_MIN);
                     rect.crit x=(format!("{x:.2}%"))
-                        width=(format!("{:.2}%", (position(*end) - x).max(0.8)))
+                        width=(format!("{:.2}%", (position(*end) - x).max(BAR_PERCENT_MIN)))
                         height="20" {}
                 }
                 text x="0" y="36" { (brief(span)) " ago" }

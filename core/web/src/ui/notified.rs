@@ -8,7 +8,7 @@ use campana_model::{
     group::Group,
     health::{IntegrationKey, State},
     nflog::{Notified, hashes::sorted},
-    on_call::Duty,
+    on_call::{Duty, Person},
 };
 use campana_snapshot::Scratch;
 use maud::{Markup, html};
@@ -318,11 +318,17 @@ impl ReceiverStatus {
     }
 }
 
-/// Returns the person who gets the notifications of a receiver. A contact list can have the address
-/// of a colleague, so that may not be the person of the `duty`.
+/// Returns the person who gets the notifications of a receiver. That is not the person of the
+/// `duty` if their contact list has a colleague's address, or an entry that selects a colleague.
+/// Any other receiver with another owner has changed hands since history recorded the duty.
 pub(super) fn person<'a>(cx: Context<'a>, receiver: &str, duty: &'a Duty) -> Option<&'a str> {
-    let addressee = cx.view.config.extensions().schedules.addressee(receiver);
-    addressee.map(|person| &*person.name).or(duty.person.as_deref())
+    let (schedules, holder) = (&cx.view.config.extensions().schedules, duty.person.as_deref()?);
+    let selects_others = || {
+        let mut entries = schedules.person(holder).into_iter().flat_map(Person::receivers);
+        entries.any(|entry| schedules.target(entry).is_some())
+    };
+    let other = schedules.owner(receiver).map(|owner| &**owner).filter(|owner| *owner != holder);
+    other.filter(|_| schedules.is_address(receiver) || selects_others()).or(Some(holder))
 }
 
 /// Renders up to two receivers. Failing ones come first.

@@ -134,7 +134,12 @@ fn job_status(cx: Context<'_>, choice: &Choice, job: &WhatIfJob) -> Markup {
     match &job.answer {
         None => html! {
             p #working role="status" {
-                "Comparing: " (format!("{:.0}", job.progress * 100.0)) " % done. "
+                // The replay goes on after the period, until the delayed notifications are sent.
+                @if job.progress < 1.0 {
+                    "Comparing: " (format!("{:.0}", (job.progress * 100.0).min(99.0))) " % done. "
+                } @else {
+                    "Comparing the notifications that are due after the period. "
+                }
                 a.no-script href=(cx.link("/what-if", &[("id", &job.number.to_string())])) {
                     "Refresh"
                 }

@@ -287,6 +287,21 @@ fn the_form_that_pages_a_team_follows_its_contact_list() {
 }
 
 #[test]
+fn a_colleague_whom_an_entry_of_a_contact_list_selects_is_named() {
+    let extensions = with_contact_list("second")
+        .replace("{push: dee-push}", "{push: dee-push, help: dee-push}")
+        + "\n- {name: second, on_call: {schedule: web, via: help}}";
+    let (mut recording, page) =
+        (Recording::on_monday(MAIN, &extensions), Recording::page_of(&DISK));
+    let text = recording.fire(&DISK).at(60).read(&page);
+    assert_has(&text, "Next: dee (for ann) via dee-push at 06:02.");
+    assert_eq!(text.matches("will be notified at 06:02").count(), 1, "{text}");
+    let text = recording.at(200).read(&page);
+    assert_has(&text, "dee (for ann), paged 06:02, no answer");
+    assert_has(&text, "06:02dee (for ann) was notified via dee-push");
+}
+
+#[test]
 fn a_colleagues_address_in_a_contact_list_is_shown_as_theirs() {
     let extensions = with_contact_list("bob/sms").replace(
         "people:\n",

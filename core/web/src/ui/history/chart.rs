@@ -128,7 +128,7 @@ fn ticks(cx: Context<'_>, since: Timestamp, until: Timestamp) -> Vec<(Timestamp,
     const HOUR: i64 = 3600;
     const DAY: i64 = 24 * HOUR;
     let span = until.since(since).as_secs().cast_signed();
-    let steps = [HOUR / 12, HOUR / 4, HOUR, 3 * HOUR, 6 * HOUR, DAY, 7 * DAY];
+    let steps = [60, HOUR / 12, HOUR / 4, HOUR, 3 * HOUR, 6 * HOUR, DAY, 7 * DAY];
     let step = steps.into_iter().find(|step| span / step <= 8).unwrap_or(30 * DAY);
     let [from, to] = [since, until].map(|at| cx.zone.local_seconds(at));
     // The margins cover an hour that daylight saving time repeats.
