@@ -2,7 +2,7 @@
 
 import { assert, inspect, open, screenshot, see, text } from "./lib.mjs";
 import { startServer } from "./own_server.mjs";
-import { postAlerts, postSilence } from "./seed.mjs";
+import { post, postAlerts, postSilence } from "./seed.mjs";
 
 const PEOPLE = ["ann", "eli", "lea"];
 const log = (name) => ({ name, log_configs: [{}] });
@@ -74,7 +74,7 @@ export const truth = {
     },
   ),
 
-  "the confirmation of an escalation keeps its names after the next one": scene(async ({ page, url, get }) => {
+  "the confirmation of an escalation keeps its names after later actions": scene(async ({ page, url, get }) => {
     await fire(url, ["Disk"]);
     await untilTrue(async () => (await notified(get)).length);
     const confirmations = [];
@@ -87,6 +87,10 @@ export const truth = {
     }
     await page.goto(confirmations[0]);
     assert.equal(await text(page, "#outcome"), "You escalated 1 alert to eli.");
+    const matchers = [{ name: "alertname", value: "Disk", isRegex: false }];
+    await post(url, "/api/v2/acknowledgements", { matchers, createdBy: "lea" });
+    await page.goto(confirmations[1]);
+    assert.equal(await text(page, "#outcome"), "You escalated 1 alert to lea.");
   }),
 
   "choosing a receiver keeps the name and the comment, and its page is not offered twice": scene(

@@ -1,6 +1,7 @@
 //! The progress of escalations: the next step of an alert, and the steps that were delivered.
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use campana_base::{
     id::{AlertId, RouteId},
@@ -67,6 +68,41 @@ impl View {
         let mut all = Vec::from_iter(all.map(|it| &*it.1));
         all.sort_by_key(|it| it.at);
         all
+    }
+
+    /// Returns when the manual escalation with an ID was made, and the receivers that it has paged
+    /// about an alert.
+    pub fn paged_by_hand(
+        &self,
+        request_id: &str,
+        (id, entry): (AlertId, &Entry),
+        now: Timestamp,
+    ) -> Option<(Timestamp, Vec<Arc<str>>)> {
+        let mut all = self.records.manual_escalations().since(entry.nflog_hash, Timestamp::EPOCH);
+        let (moved, request) = all.find(|(_, request)| *request.id == *request_id)?;
+        let mut steps = self.escalation_steps(id, entry, now);
+        steps.retain(|step| step.due_at == request.at);
+        if !steps.is_empty() {
+            return Some((request.at, steps.into_iter().map(|step| step.receiver).collect()));
+        }
+        // A later action has moved the count again, so only the position of the step is left.
+        let mut receivers = Vec::new();
+        let routes = self.routes(id, entry);
+        let routes = routes.iter().map(|route| self.config.tree.route(*route));
+        for route in routes.filter(|route| self.config.muted_by(route, request.at).is_empty()) {
+            let table = &self.config.extensions().steps;
+            for escalation in table.matching(&route.receiver, &entry.alert.labels) {
+                let round = escalation.repeat.unwrap_or(Duration::MAX).as_nanos();
+                let own = escalation.steps.iter().filter(|step| {
+                    moved
+                        .to
+                        .checked_sub(step.after)
+                        .is_some_and(|past| past.as_nanos() % round == 0)
+                });
+                receivers.extend(own.map(|step| step.receiver.clone()));
+            }
+        }
+        Some((request.at, receivers))
     }
 
     /// Returns why a group notifies a receiver of an alert, if a person or a schedule is involved.

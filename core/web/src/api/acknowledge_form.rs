@@ -84,14 +84,10 @@ pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> O
         }
         Err(_) => return None,
     };
-    let steps = match result {
-        Ok(request::Response::Escalated(escalated)) => &escalated.steps[..],
-        _ => &[],
-    };
     let prefix = &site.mount.link_prefix(head);
     let about = About { prefix, mode: site.mode, build: &site.build };
     let query = parse_query(head.raw_query().unwrap_or_default());
-    Some(Response::redirect(303, outcome.link(about, &query, record, steps), false))
+    Some(Response::redirect(303, outcome.link(about, &query, record), false))
 }
 
 fn unchanged(why: &str) -> String {

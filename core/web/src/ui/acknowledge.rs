@@ -324,7 +324,7 @@ fn last<'a>(query: &'a Query, name: &str) -> Option<&'a str> {
 /// Returns a query without some parameters, and without the outcome of the last action.
 fn without<'a>(query: &'a Query, names: &[&str]) -> Vec<(&'a str, &'a str)> {
     let pairs = query.iter().map(|(name, value)| (&**name, &**value));
-    let outcomes = [outcome::DONE, outcome::PAGED, RefusedForm::PARAMETER];
+    let outcomes = [outcome::DONE, RefusedForm::PARAMETER];
     pairs.filter(|(name, _)| !outcomes.contains(name) && !names.contains(name)).collect()
 }
 

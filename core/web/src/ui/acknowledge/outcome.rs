@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeSet, string::String, vec::Vec};
 
 use campana_base::{id::AlertId, time::Timestamp};
-use campana_model::{alert::Entry, on_call::EscalatedStep};
+use campana_model::alert::Entry;
 use maud::{Markup, html};
 
 use super::{PATH, Query, last, receiver, without};
@@ -18,10 +18,6 @@ pub(super) const DONE: &str = "done";
 
 /// The query parameter with the ID of the acknowledgement, escalation or page that it is about.
 const RECORD: &str = "record";
-
-/// The query parameter with each receiver that an escalation has paged. Its record lacks them, and
-/// the steps of its alerts move with every later action.
-pub(super) const PAGED: &str = "paged";
 
 /// The result of a submitted form, as the value of its query parameter.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,17 +36,9 @@ impl Outcome<'_> {
     /// The acknowledgement to end is unknown.
     pub(crate) const NOT_FOUND: Self = Self("not-found");
 
-    /// Returns the link back to the page of a form, which may have created a `record` and made
-    /// some `steps` due.
-    pub(crate) fn link(
-        self,
-        site: About<'_>,
-        query: &Query,
-        record: Option<&str>,
-        steps: &[EscalatedStep],
-    ) -> String {
+    /// Returns the link back to the page of a form, which may have created a `record`.
+    pub(crate) fn link(self, site: About<'_>, query: &Query, record: Option<&str>) -> String {
         let mut pairs = record.map_or_else(|| without(query, &[]), |id| about(query, id));
-        pairs.extend(BTreeSet::from_iter(steps.iter().map(|step| (PAGED, &*step.receiver))));
         pairs.push((DONE, self.0));
         link(site, PATH, &pairs)
     }
@@ -75,14 +63,15 @@ pub(super) fn alerts(cx: Context<'_>, query: &Query) -> Vec<AlertId> {
     cx.view.alerts.iter().filter(|it| is_covered(it.1)).map(|it| AlertId(it.0)).collect()
 }
 
-/// Names whom the manual escalation of a query has paged about its alerts.
-fn escalated_to(cx: Context<'_>, query: &Query, alerts: &[AlertId]) -> Option<String> {
-    let (id, entry) = (last(query, RECORD)?, cx.view.alerts.get(alerts.first()?.0)?);
-    let requests = cx.view.manual_escalations(entry, Timestamp::EPOCH);
-    let at = requests.into_iter().find(|request| *request.id == *id)?.at;
-    let names = query.iter().filter(|(name, _)| name == PAGED);
-    let receivers = names.filter_map(|(_, name)| Some(&cx.view.config.receiver(name)?.name));
-    Some(people::everybody(cx, receivers, at)).filter(|names| !names.is_empty())
+/// Names whom the manual escalation with this ID has paged about its alerts.
+fn escalated_to(cx: Context<'_>, id: &str, alerts: &[AlertId]) -> Option<String> {
+    let (mut receivers, mut time) = (BTreeSet::new(), None);
+    for (alert, entry) in alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?))) {
+        let (at, paged) = cx.view.paged_by_hand(id, (alert, entry), cx.now)?;
+        receivers.extend(paged);
+        time = Some(at);
+    }
+    Some(people::everybody(cx, &receivers, time?)).filter(|names| !names.is_empty())
 }
 
 /// Says what the last action did. The rest of the page has the current state, which may differ.
@@ -104,7 +93,7 @@ pub(super) fn show(cx: Context<'_>, query: &Query) -> Markup {
             @let ids = alerts(cx, query);
             @let count = ids.len();
             "You " (it.0) " " @if count == 0 { "the alerts" } @else { (plural(count, "alert")) }
-            @if let Some(who) = escalated_to(cx, query, &ids) {
+            @if let Some(who) = last(query, RECORD).and_then(|id| escalated_to(cx, id, &ids)) {
                 " to " bdi { (who) }
             }
             "."
