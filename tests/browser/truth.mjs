@@ -2,7 +2,7 @@
 
 import { assert, inspect, open, screenshot, see, text } from "./lib.mjs";
 import { startServer } from "./own_server.mjs";
-import { postAlerts, postSilence } from "./seed.mjs";
+import { post, postAlerts, postSilence } from "./seed.mjs";
 
 const PEOPLE = ["ann", "eli", "lea"];
 const log = (name) => ({ name, log_configs: [{}] });
@@ -74,6 +74,25 @@ export const truth = {
     },
   ),
 
+  "the confirmation of an escalation keeps its names after later actions": scene(async ({ page, url, get }) => {
+    await fire(url, ["Disk"]);
+    await untilTrue(async () => (await notified(get)).length);
+    const confirmations = [];
+    for (const name of ["eli", "lea"]) {
+      await page.goto(`${url}/acknowledge?action=escalate`);
+      await page.fill("#author", "sam");
+      await page.click("button.escalate");
+      await see(page, `You escalated 1 alert to ${name}.`);
+      confirmations.push(page.url());
+    }
+    await page.goto(confirmations[0]);
+    assert.equal(await text(page, "#outcome"), "You escalated 1 alert to eli.");
+    const matchers = [{ name: "alertname", value: "Disk", isRegex: false }];
+    await post(url, "/api/v2/acknowledgements", { matchers, createdBy: "lea" });
+    await page.goto(confirmations[1]);
+    assert.equal(await text(page, "#outcome"), "You escalated 1 alert to lea.");
+  }),
+
   "choosing a receiver keeps the name and the comment, and its page is not offered twice": scene(
     async ({ page, url, get }) => {
       await fire(url, ["Disk"]);
@@ -107,7 +126,9 @@ export const truth = {
 
   "the time of the next beat fits on the screen": scene(async ({ page, url, world }) => {
     await fetch(`${url}/api/v2/heartbeats/${EXTENSIONS.heartbeats[0].name}`);
+    await fetch(`${url}/api/v2/heartbeats/export/fail`);
     await page.goto(`${url}/status`);
+    await see(page, "missing for");
     await screenshot(page, `${world.name}-heartbeats-${world.look}`);
     const [frame, table] = await Promise.all(
       ["#heartbeats .wide", "#heartbeats table"].map((selector) => page.locator(selector).boundingBox()),

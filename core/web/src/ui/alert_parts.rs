@@ -4,7 +4,10 @@ use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::time::Duration;
 
 use campana_base::{hash::Fingerprint, time::Timestamp};
-use campana_labels::{Labels, job_output::OUTPUT_ANNOTATION};
+use campana_labels::{
+    Labels,
+    job_output::{HEARTBEAT_ALERT, OUTPUT_ANNOTATION},
+};
 use campana_storage::history::{Episode, Gap, HistoryFilter, RecordedHistory};
 use maud::{Markup, html};
 
@@ -21,6 +24,9 @@ const FIRINGS_MAX: usize = 8;
 
 /// The maximum number of gaps that a page lists.
 const GAPS_MAX: usize = 5;
+
+/// The minimum width of a firing's bar, in percent of the chart.
+const BAR_PERCENT_MIN: f64 = 0.8;
 
 /// Returns the link to the firing of an alert that was in progress at a time.
 pub(super) fn firing_link(cx: Context<'_>, alert: Fingerprint, at: Timestamp) -> String {
@@ -94,7 +100,8 @@ pub(super) fn labels(cx: Context<'_>, labels: &Labels) -> Markup {
     }
 }
 
-pub(super) fn annotations(annotations: &Labels) -> Markup {
+pub(super) fn annotations(labels: &Labels, annotations: &Labels) -> Markup {
+    let is_heartbeat = labels.get("alertname") == Some(HEARTBEAT_ALERT);
     html! {
         @if !annotations.is_empty() {
             section.card aria-labelledby="notes" {
@@ -103,7 +110,7 @@ pub(super) fn annotations(annotations: &Labels) -> Markup {
                     @for (name, value) in annotations.iter() {
                         dt { bdi { (name) } }
                         // The output of a job has lines, and anybody's text may have got into it.
-                        @if name == OUTPUT_ANNOTATION {
+                        @if is_heartbeat && name == OUTPUT_ANNOTATION {
                             dd { pre.output { (value) } }
                         } @else {
                             dd { bdi { (linked(value)) } }
@@ -177,9 +184,9 @@ fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
             svg.t.week role="img" aria-label=(text) {
                 rect.night width="100%" height="20" {}
                 @for (begin, end) in fired.iter().take(500) {
-                    @let x = position((*begin).max(from));
+                    @let x = position((*begin).max(from)).min(100.0 - BAR_PERCENT_MIN);
                     rect.crit x=(format!("{x:.2}%"))
-                        width=(format!("{:.2}%", (position(*end) - x).max(0.8)))
+                        width=(format!("{:.2}%", (position(*end) - x).max(BAR_PERCENT_MIN)))
                         height="20" {}
                 }
                 text x="0" y="36" { (brief(span)) " ago" }

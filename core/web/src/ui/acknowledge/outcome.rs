@@ -67,11 +67,8 @@ pub(super) fn alerts(cx: Context<'_>, query: &Query) -> Vec<AlertId> {
 fn escalated_to(cx: Context<'_>, id: &str, alerts: &[AlertId]) -> Option<String> {
     let (mut receivers, mut time) = (BTreeSet::new(), None);
     for (alert, entry) in alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?))) {
-        let requests = cx.view.manual_escalations(entry, Timestamp::EPOCH);
-        let at = requests.into_iter().find(|request| *request.id == *id)?.at;
-        // The request has moved the count, so that these fell due at its time.
-        let steps = cx.view.escalation_steps(alert, entry, cx.now).into_iter();
-        receivers.extend(steps.filter(|step| step.due_at == at).map(|step| step.receiver));
+        let (at, paged) = cx.view.paged_by_hand(id, (alert, entry), cx.now)?;
+        receivers.extend(paged);
         time = Some(at);
     }
     Some(people::everybody(cx, &receivers, time?)).filter(|names| !names.is_empty())
