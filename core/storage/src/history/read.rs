@@ -89,7 +89,8 @@ impl Tables {
     }
 
     fn pair<'a>(&self, bytes: &'a [u8], number: u32) -> Option<[&'a [u8]; 2]> {
-        Some(self.pairs.get(index_of(None, number)?)?.map(|(from, to)| &bytes[from..to]))
+        let &[(from, to), (value_from, value_to)] = self.pairs.get(index_of(None, number)?)?;
+        Some([&bytes[from..to], &bytes[value_from..value_to]])
     }
 
     /// Returns an alert by its number, if the query selects it.
@@ -438,13 +439,12 @@ impl RecordedHistory {
             }
             tag::PAIR => {
                 // The writer had valid UTF-8 here.
-                let is_text = |part: &&[u8]| core::str::from_utf8(part).is_ok();
-                let [name, value] = [reader.bytes(), reader.bytes()];
-                let pair = [name, value].map(|part| if is_text(&part) { part } else { b"" });
+                let mut next = || str::from_utf8(reader.bytes()).unwrap_or_default().as_bytes();
+                let (name, value) = (next(), next());
                 if let Some(filter) = filter {
-                    filter.pair(pair[0], pair[1]);
+                    filter.pair(name, value);
                 }
-                tables.pairs.push(pair.map(range_of));
+                tables.pairs.push([range_of(name), range_of(value)]);
                 return;
             }
             tag::SET => {
