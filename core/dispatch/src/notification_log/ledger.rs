@@ -260,7 +260,10 @@ impl NotificationLog {
             self.ledger.newly_due.push((key.clone(), since));
         }
         let new = match old {
-            Some(old) if !old.alerts.is_empty() => Pending { alerts, sent, ..old.clone() },
+            Some(old) if !old.alerts.is_empty() => {
+                let lists = old.lists_of(&alerts);
+                Pending { alerts, sent, lists, ..old.clone() }
+            }
             _ => Pending {
                 sent,
                 follow_up: old.map(|old| old.follow_up).unwrap_or_default(),

@@ -23,7 +23,7 @@ use super::{
         retention::{is_past_retention, is_unneeded},
         verdict::Wait,
     },
-    stages::{dedup, withdraw},
+    stages::{dedup, unreached, withdraw},
 };
 use crate::{
     context::Context,
@@ -217,6 +217,18 @@ impl Notifier {
         for (key, alerts) in pages {
             self.withdraw_pages(cx, key, &sorted(alerts));
         }
+    }
+
+    /// Ends the pages of an alert that fires again, at the broken channels of people whom its last
+    /// firing has reached otherwise. Returns whether it had any. Poll afterwards.
+    pub fn withdraw_outdated(&mut self, cx: &mut Context<'_>, id: AlertId) -> bool {
+        let entry = cx.state.alert(id);
+        let (hash, keys) = (entry.nflog_hash, unreached::outdated_pages(cx, entry));
+        let has_any = !keys.is_empty();
+        for key in keys {
+            self.withdraw_pages(cx, key, &[hash]);
+        }
+        has_any
     }
 
     /// Ends the pages of some alerts under a key, between two decisions. Poll afterwards.

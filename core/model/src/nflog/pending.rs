@@ -38,12 +38,21 @@ impl Pending {
         Self { since, basis, contested_until, oldest, alerts, sent, lists, follow_up }
     }
 
+    /// Returns the progress of those pages that are among some `alerts`.
+    #[inline]
+    pub fn lists_of(&self, alerts: &[u64]) -> Arc<[(u64, ListProgress)]> {
+        if self.lists.is_empty() {
+            return self.lists.clone();
+        }
+        self.lists.iter().filter(|(hash, _)| has(alerts, *hash)).copied().collect()
+    }
+
     /// Returns the rest after some alerts were delivered. It counts from `now` if those were all
     /// of the oldest ones.
     pub fn without(&self, now: Timestamp, delivered: &[u64]) -> Self {
         let (alerts, sent) = (without(&self.alerts, delivered), without(&self.sent, delivered));
         if alerts.len() == self.alerts.len() || self.oldest.iter().any(|it| has(&alerts, *it)) {
-            Self { alerts, sent, ..self.clone() }
+            Self { lists: self.lists_of(&alerts), alerts, sent, ..self.clone() }
         } else {
             Self { sent, follow_up: self.follow_up, ..Self::new(now, alerts) }
         }

@@ -78,7 +78,9 @@ impl Engine {
             // which this renders.
             dispatcher.notification(state, id, &flush, &mut events);
         }
-        notifier::continue_lists(&mut cx, id);
+        if !in_progress.resolved.is_empty() {
+            notifier::continue_lists(&mut cx, id);
+        }
         let steps = on_call.on_flush(&mut cx, &config, id, &flush, &in_progress.resolved);
         if !in_progress.resolved.is_empty() {
             notifier::watch_resolved(&mut cx, id, &in_progress.resolved);

@@ -27,6 +27,7 @@ use campana_snapshot::request::Response;
 use crate::engine::{
     Engine, Handled,
     observation::Observation,
+    parts::Parts,
     phase::{Phase, Scope},
     recorder::Recorder,
 };
@@ -217,6 +218,11 @@ impl Engine {
         if refires {
             self.on_call.on_refired(state, id);
             self.notifier.withheld_mut().on_new(state, id);
+            // Only those pages have kept the alert in its group, so it is flushed as a new one.
+            let Parts { mut cx, notifier, .. } = self.parts(now);
+            if notifier.withdraw_outdated(&mut cx, id) {
+                self.state.flush_new_firing(now, id);
+            }
         } else if !self.notifier.withheld_mut().is_empty() {
             self.notifier.withheld_mut().on_confirmed(state, id);
         }

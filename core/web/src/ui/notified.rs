@@ -8,7 +8,7 @@ use campana_model::{
     group::Group,
     health::{IntegrationKey, State},
     nflog::{Notified, hashes::sorted},
-    on_call::{Duty, Person},
+    on_call::Duty,
 };
 use campana_snapshot::Scratch;
 use maud::{Markup, html};
@@ -279,14 +279,13 @@ fn examine(
 
 impl ReceiverStatus {
     /// Returns the name of the receiver's person, or else its own.
-    fn name<'a>(&'a self, cx: Context<'a>) -> &'a str {
-        let person = self.duty.as_ref().and_then(|duty| person(cx, &self.receiver, duty));
-        person.unwrap_or(&self.receiver)
+    fn name(&self) -> &str {
+        self.duty.as_ref().and_then(|it| it.person.as_deref()).unwrap_or(&self.receiver)
     }
 
     /// Renders the receiver with an icon for its status.
     pub(super) fn show(&self, cx: Context<'_>) -> Markup {
-        let name = short(self.name(cx), 60);
+        let name = short(self.name(), 60);
         let (class, icon, meaning, more) = match &self.status {
             DeliveryStatus::Failing(since) => {
                 ("to bad", "bad", alloc::format!("failing for {}", cx.age(*since)), None)
@@ -318,19 +317,6 @@ impl ReceiverStatus {
     }
 }
 
-/// Returns the person who gets the notifications of a receiver. That is not the person of the
-/// `duty` if their contact list has a colleague's address, or an entry that selects a colleague.
-/// Any other receiver with another owner has changed hands since history recorded the duty.
-pub(super) fn person<'a>(cx: Context<'a>, receiver: &str, duty: &'a Duty) -> Option<&'a str> {
-    let (schedules, holder) = (&cx.view.config.extensions().schedules, duty.person.as_deref()?);
-    let selects_others = || {
-        let mut entries = schedules.person(holder).into_iter().flat_map(Person::receivers);
-        entries.any(|entry| schedules.target(entry).is_some())
-    };
-    let other = schedules.owner(receiver).map(|owner| &**owner).filter(|owner| *owner != holder);
-    other.filter(|_| schedules.is_address(receiver) || selects_others()).or(Some(holder))
-}
-
 /// Renders up to two receivers. Failing ones come first.
 pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Markup {
     let room = if all.len() > 2 { 1 } else { 2 };
@@ -338,7 +324,7 @@ pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Markup {
     html! {
         @for to in all.iter().take(room) { (to.show(cx)) }
         @if rest > 0 {
-            @let names: Vec<&str> = all[room..].iter().map(|to| to.name(cx)).collect();
+            @let names: Vec<&str> = all[room..].iter().map(ReceiverStatus::name).collect();
             span.to title=(names.join(", ")) { "and " (rest) " more" }
         }
         @if all.is_empty() { span.to { "not notified" } }

@@ -17,23 +17,18 @@ use maud::{Markup, html};
 use super::{
     context::Context,
     formatting::{and, brief, of_total, short},
-    notified::{DeliveryStatus, ReceiverStatus, person, receiver_statuses},
+    notified::{DeliveryStatus, ReceiverStatus, receiver_statuses},
 };
 
 /// Maximum characters of the name of a person or a receiver.
 const NAME_MAX: usize = 60;
 
-/// Names the person behind a receiver with their role, or else the receiver: `eli (backup)`. A
-/// colleague in somebody's contact list is `bob (for eli)`.
-pub(super) fn name(cx: Context<'_>, receiver: &str, duty: Option<&Duty>) -> String {
-    let person = duty.and_then(|duty| person(cx, receiver, duty));
-    let name = short(person.unwrap_or(receiver), NAME_MAX);
-    match (duty.and_then(|duty| duty.person.as_deref()), duty.and_then(Duty::role)) {
-        (Some(holder), _) if person != Some(holder) => {
-            format!("{name} (for {})", short(holder, NAME_MAX))
-        }
-        (_, Some(role)) => format!("{name} ({role})"),
-        (_, None) => name,
+/// Names the person behind a receiver with their role, or else the receiver: `eli (backup)`.
+pub(super) fn name(receiver: &str, duty: Option<&Duty>) -> String {
+    let name = short(duty.and_then(|it| it.person.as_deref()).unwrap_or(receiver), NAME_MAX);
+    match duty.and_then(Duty::role) {
+        Some(role) => format!("{name} ({role})"),
+        None => name,
     }
 }
 
@@ -41,7 +36,7 @@ pub(super) fn name(cx: Context<'_>, receiver: &str, duty: Option<&Duty>) -> Stri
 pub(super) fn paged_by(cx: Context<'_>, receiver: &Arc<str>, at: Timestamp) -> String {
     let roster = cx.view.roster();
     let channel = roster.first_channel(receiver, at).unwrap_or(receiver);
-    name(cx, channel, Some(&roster.paged_by(receiver, at)))
+    name(channel, Some(&roster.paged_by(receiver, at)))
 }
 
 /// Names everybody whom some receivers page at a time.
@@ -67,15 +62,15 @@ pub(super) fn on_call<'a>(
 /// `ann (on call) via ann/sms`.
 pub(super) fn of_steps(cx: Context<'_>, steps: &[DueStep]) -> String {
     distinct(steps.iter().flat_map(|step| {
-        let roster = cx.view.roster();
-        let duty = step.entry.as_ref().map(|run| roster.paged_by(&run.step.receiver, step.due_at));
-        // An entry can also be the channel of a team, or select somebody else.
-        let is_personal = roster.schedules.owner(&step.receiver).is_some()
-            && roster.schedules.target(&step.receiver).is_none();
-        match duty.filter(|_| is_personal) {
+        let owner = cx.view.config.extensions().schedules.owner(&step.receiver);
+        let duty = step
+            .entry
+            .as_ref()
+            .map(|run| cx.view.roster().paged_by(&run.step.receiver, step.due_at));
+        match duty.filter(|duty| owner.is_some() && duty.person.as_ref() == owner) {
             Some(duty) => {
                 let channel = short(&step.receiver, NAME_MAX);
-                Vec::from([format!("{} via {channel}", name(cx, &step.receiver, Some(&duty)))])
+                Vec::from([format!("{} via {channel}", name(&step.receiver, Some(&duty)))])
             }
             None => recipients(cx, &step.receiver, step.due_at, !step.is_first()),
         }
@@ -86,19 +81,18 @@ pub(super) fn of_steps(cx: Context<'_>, steps: &[DueStep]) -> String {
 /// their list and, `with_own` integrations of the receiver, the chat of their team.
 fn recipients(cx: Context<'_>, receiver: &Arc<str>, at: Timestamp, with_own: bool) -> Vec<String> {
     let (config, roster) = (&cx.view.config, cx.view.roster());
-    let (duty, first) = (roster.paged_by(receiver, at), roster.first_channel(receiver, at));
+    let (person, first) =
+        (roster.paged_by(receiver, at).person, roster.first_channel(receiver, at));
     let contacts =
         roster.contacts(receiver, at).filter_map(|(delay, name)| delay.is_zero().then_some(name));
     let senders = with_own.then_some(receiver).into_iter().chain(contacts);
     let senders = senders
         .filter(|name| config.receiver(name).is_some_and(|own| !own.integrations.is_empty()));
-    let first = first.unwrap_or(receiver);
-    let others =
-        senders.filter(|name| *name != first).map(|sender| match roster.schedules.owner(sender) {
-            Some(owner) if Some(owner) == duty.person.as_ref() => name(cx, sender, Some(&duty)),
-            owner => name(cx, owner.unwrap_or(sender), None),
-        });
-    others.chain([name(cx, first, Some(&duty))]).collect()
+    let others = senders.filter(|name| *name != first.unwrap_or(receiver)).filter_map(|sender| {
+        let owner = roster.schedules.owner(sender);
+        (owner.is_none() || owner != person.as_ref()).then(|| name(owner.unwrap_or(sender), None))
+    });
+    others.chain([paged_by(cx, receiver, at)]).collect()
 }
 
 fn distinct(names: impl Iterator<Item = String>) -> String {
@@ -176,7 +170,7 @@ pub(super) fn holder(
     let reasons = Vec::from_iter(step_reason(cx, entry, &step).into_iter().chain(takeover));
     let is_person = to.duty.as_ref().is_some_and(|it| it.person.is_some());
     Some(html! {
-        b { bdi { (name(cx, &to.receiver, Some(&cx.view.roster().paged_by(selecting, cx.now)))) } }
+        b { bdi { (paged_by(cx, selecting, cx.now)) } }
         @match to.status {
             DeliveryStatus::Notified(at) if at >= step.due_at => {
                 (if is_person { ", paged " } else { ", notified " }) (cx.time(at))

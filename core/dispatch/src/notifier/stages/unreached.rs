@@ -12,11 +12,8 @@ use campana_base::{
 };
 use campana_config::Receiver;
 use campana_model::{
-    alert::firing::earliest_start,
-    nflog::{
-        Key, ListProgress,
-        hashes::{has, sorted},
-    },
+    alert::{self, firing::earliest_start},
+    nflog::{Key, ListProgress, hashes::has},
     route::Route,
 };
 
@@ -35,7 +32,7 @@ use crate::{
 #[inline]
 pub fn continue_lists(cx: &mut Context<'_>, id: GroupId) -> bool {
     let config = cx.state.config;
-    if config.extensions().schedules.is_empty() || cx.log.all_pending().next().is_none() {
+    if !may_have_pages(cx) {
         return false;
     }
     let Some(group) = cx.state.groups.get(id) else { return false };
@@ -59,8 +56,8 @@ pub fn continue_lists(cx: &mut Context<'_>, id: GroupId) -> bool {
     has_new_page
 }
 
-/// Updates the progress of the pages under a key, and withdraws the outdated ones. Returns the
-/// later entries that its resolved alerts have yet to reach: the time, the key and the alert's hash.
+/// Updates the progress of the pages under a key. Returns the later entries that its resolved
+/// alerts have yet to reach: the time, the key and the alert's hash.
 fn follow<'c>(
     cx: &mut Context<'c>,
     (group, route): (GroupId, &'c Route),
@@ -76,24 +73,16 @@ fn follow<'c>(
     let &(own_delay, _) = own.expect("the path leads there");
 
     let pending = cx.log.pending(key).expect("the key is behind").clone();
-    let known = pending.lists.iter().filter(|(hash, _)| has(&pending.alerts, *hash));
-    let mut progress = BTreeMap::from_iter(known.copied());
+    let mut progress = BTreeMap::from_iter(pending.lists.iter().copied());
     let members = cx.state.members(group).iter().copied();
-    let with_page = members.filter(|id| has(&pending.alerts, cx.state.alert(*id).nflog_hash));
-    let (mut entries, mut outdated) = (Vec::new(), Vec::new());
-    for id in Vec::from_iter(with_page) {
+    let resolved = members.filter(|id| {
+        let entry = cx.state.alert(*id);
+        entry.alert.is_resolved(now) && has(&pending.alerts, entry.nflog_hash)
+    });
+    let mut entries = Vec::new();
+    for id in Vec::from_iter(resolved) {
         let entry = cx.state.alert(id);
         let hash = entry.nflog_hash;
-        if let Some(&ListProgress::Reached { ended_at }) = progress.get(&hash)
-            && ended_at < earliest_start(&entry.alert)
-        {
-            progress.remove(&hash);
-            outdated.push(hash);
-            continue;
-        }
-        if !entry.alert.is_resolved(now) {
-            continue;
-        }
         let firing = Firing::of_alert(cx, entry);
         firing.watch(cx);
         let alert = &cx.state.alert(id).alert;
@@ -122,8 +111,27 @@ fn follow<'c>(
         }
     }
     cx.log.apply(now, key, Cause::Progressed(progress.into_iter().collect()));
-    if !outdated.is_empty() {
-        cx.log.apply(now, key, Cause::Withdrawn(&sorted(outdated)));
-    }
     entries
+}
+
+/// Returns the keys whose page of an alert is that of a firing before its current one, which has
+/// reached their person otherwise.
+pub(crate) fn outdated_pages(cx: &Context<'_>, entry: &alert::Entry) -> Vec<Key> {
+    if !may_have_pages(cx) {
+        return Vec::new();
+    }
+    let is_outdated = |&(hash, progress): &(u64, ListProgress)| match progress {
+        ListProgress::Reached { ended_at } => {
+            hash == entry.nflog_hash && ended_at < earliest_start(&entry.alert)
+        }
+        ListProgress::Unreached { .. } => false,
+    };
+    let keys = cx.log.alert_keys(cx.state.config, entry);
+    keys.filter(|key| cx.log.pending(key).is_some_and(|own| own.lists.iter().any(is_outdated)))
+        .collect()
+}
+
+#[inline]
+fn may_have_pages(cx: &Context<'_>) -> bool {
+    !cx.state.config.extensions().schedules.is_empty() && cx.log.all_pending().next().is_some()
 }

@@ -128,6 +128,23 @@ fn a_new_firing_reaches_the_fallback_although_a_channel_has_failed_since_the_las
 }
 
 #[test]
+fn a_broken_channel_neither_hides_nor_delays_a_firing_between_two_flushes() {
+    let defaults = ("group_wait: 1s, group_interval: 60s", "group_wait: 30s, group_interval: 5m");
+    for (members, status) in [(1, 401), (1, 503), (2, 401)] {
+        let mut test = started(members, &[defaults]);
+        test.set("ann-push", responds(status, None, 0.0));
+        for (start, end) in [(0.0, 180.0), (360.0, 600.0)] {
+            test.post_at(start, "A/a", start, DAY);
+            test.post_at(end, "A/a", start, end);
+        }
+        test.until(HOUR);
+        let pages = test.delivered("ann-sms").into_iter().filter(|(_, alerts)| alerts == "+A/a");
+        assert_eq!(Vec::from_iter(pages.map(|(at, _)| at)), [150, 510], "{members} {status}");
+        assert_eq!([test.alerts("ann-call"), test.alerts("everyone")].concat(), [""; 0]);
+    }
+}
+
+#[test]
 fn one_working_channel_wakes_nobody_else_even_when_the_other_pages_are_old() {
     for edits in [&[][..], &[ON_FAILURE]] {
         for working in ANN {
