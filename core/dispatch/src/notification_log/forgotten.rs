@@ -131,15 +131,18 @@ pub fn forget_alerts(
 
 impl Rule<'_> {
     fn fate(&self, hash: u64, labels: &Labels) -> Fate {
-        let SecondMigration { left_at, firing, resolved, omitted } = self.migration;
+        let SecondMigration { left_at, is_overlap, firing, resolved, omitted } = self.migration;
         // An entry also omits an alert that was silenced there, or never posted again. That is too
         // little evidence to end a page without a report.
-        let is_omitted = omitted.contains(&hash) && !self.undelivered.contains(&hash);
+        let is_omitted =
+            !is_overlap && omitted.contains(&hash) && !self.undelivered.contains(&hash);
         if firing.contains(&hash) {
             Fate::Kept
         } else if resolved.contains(&hash) || is_omitted {
             Fate::Ended
-        } else if self.now.since(*left_at) < STATE_AGE_MAX.min(self.resolution_life(labels)) {
+        } else if *is_overlap
+            || self.now.since(*left_at) < STATE_AGE_MAX.min(self.resolution_life(labels))
+        {
             Fate::Kept
         } else {
             Fate::Unknown

@@ -18,7 +18,7 @@ use campana_model::{
 };
 
 use super::{
-    LastRun, Recovery, Rollbacks, Saved,
+    Recovery, Rollbacks, Saved,
     error::ImportError,
     import::{self, NFLOG, SILENCES},
 };
@@ -52,6 +52,9 @@ pub struct AlertmanagerFiles {
 pub struct SecondMigration {
     /// The time of that state.
     pub left_at: Timestamp,
+    /// Whether Alertmanager has only overlapped a run that has crashed, or ended moments after it.
+    /// It then has forgotten no resolution, and may never have known campana's alerts.
+    pub is_overlap: bool,
     /// The alerts that an entry lists as firing.
     pub firing: BTreeSet<u64>,
     /// The alerts that an entry lists as resolved.
@@ -138,27 +141,32 @@ impl Recovery {
             runs.rollbacks.is_some() || !entries.is_empty() || (is_later && differs())
         };
         // A crash has kept the last run from merging a file that was written beside it.
-        let has_overlapped = |run: LastRun| {
+        let is_overlap = runs.last.is_some_and(|run| {
+            let times = entries.iter().map(|(_, entry)| entry.timestamp);
+            let written_at = times.fold(files.nflog_modified, Ord::max);
             self.saved.is_replayed
                 && runs.rollbacks.is_some()
-                && files.nflog_modified <= run.until.max(run.resumed_at + OVERLAP_MAX)
-        };
+                && written_at <= run.until.max(run.resumed_at + OVERLAP_MAX)
+        });
         // Alertmanager replaces its file atomically, so damage alone is no sign of it.
-        let has_run = unsealed.is_some_and(is_not_from_0_7)
-            && (damage.is_none() || !entries.is_empty())
-            && !runs.last.is_some_and(has_overlapped);
+        let has_run =
+            unsealed.is_some_and(is_not_from_0_7) && (damage.is_none() || !entries.is_empty());
 
         // Alertmanager has had the time to forget a silence that was expired there.
-        let may_forget = has_run && files.is_maintained && now.since(left_at) >= retention;
+        let may_forget =
+            has_run && !is_overlap && files.is_maintained && now.since(left_at) >= retention;
         // campana cannot have forgotten a silence that was updated after its last state.
         let unknown_from = written_at.min(now - retention);
         let silences = (files.silences.as_deref())
             .map_or(0, |bytes| self.merge_silences(bytes, unknown_from, may_forget));
         self.events.extend(events(Part::Nflog, NFLOG, entries.len(), damage));
         self.saved.merged_after = (has_run || !entries.is_empty()).then_some(written_at);
-        let migration = SecondMigration { left_at, ..self.merge_entries(entries, retention) };
+        let migration =
+            SecondMigration { left_at, is_overlap, ..self.merge_entries(entries, retention) };
         if has_run {
             forget(self, &migration);
+        }
+        if has_run && !is_overlap {
             let mut rollbacks = runs.rollbacks.unwrap_or_default();
             rollbacks.add(left_at..now);
             self.saved.groups.retain(|(mark, _)| !Rollbacks::MARKS.contains(&mark.0));

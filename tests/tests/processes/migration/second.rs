@@ -12,6 +12,7 @@ campana_tests::on_both! {
     a_rollback_after_a_crash_has_the_last_silences: "needs Alertmanager",
     the_last_silences_of_an_overlapping_alertmanager_are_kept: "needs Alertmanager",
     an_overlap_before_a_crash_is_no_second_migration: "needs Alertmanager",
+    a_rollback_of_seconds_after_a_crash_revives_nothing: "needs Alertmanager",
     a_job_counts_from_the_last_of_two_rollbacks: "needs Alertmanager",
     a_failed_update_of_the_silences_is_repeated,
     an_export_does_not_hide_a_rollback: "needs Alertmanager",
@@ -180,6 +181,16 @@ fn an_overlap_before_a_crash_is_no_second_migration(executable: &Path) {
     let server = shim.apply(site.campana.clone(), site.directory.path()).start();
     assert_eq!(abandoned(&server), 0);
     wait_count(&site.pager, refused + 1);
+}
+
+fn a_rollback_of_seconds_after_a_crash_revives_nothing(executable: &Path) {
+    let site = Site::left(executable, 0);
+    site.pager.behave(Behaviour::Responds(503));
+    let mut server = site.campana.start();
+    post(&server, "/api/v2/heartbeats/works", b"");
+    server.kill();
+    site.roll_back();
+    assert_eq!(site.resume("Marker").1, ["Firing", "Pending", "Unknown"]);
 }
 
 fn a_failed_update_of_the_silences_is_repeated(executable: &Path) {

@@ -30,7 +30,7 @@ fn merge(saved: Saved, silences: &[u8], nflog: &[u8], nflog_modified: i64) -> (S
         state_modified: at(5000),
     };
     let (mut recovery, mut has_run) = (Recovery { saved, ..Recovery::default() }, false);
-    recovery.merge(&files, at(5500), RETENTION, |_, _| has_run = true);
+    recovery.merge(&files, at(5500), RETENTION, |_, migration| has_run = !migration.is_overlap);
     (recovery.saved, has_run)
 }
 
@@ -62,18 +62,19 @@ fn the_content_of_the_log_shows_whether_alertmanager_has_run() {
 
 #[test]
 fn a_file_that_was_written_beside_a_run_that_has_crashed_shows_no_rollback() {
-    let (_, newer) = import::export_entries(&state(&[5100], true));
-    for (resumed_at, is_replayed, modified, expected) in [
-        (4990, true, 5020, false),
-        (4990, true, 5021, true),
-        (4990, false, 5020, true),
-        (1, true, 5000, false),
-        (1, true, 5001, true),
+    for (resumed_at, is_replayed, [logged_at, modified], expected) in [
+        (4990, true, [5020, 5020], false),
+        (4990, true, [5020, 5021], true),
+        (4990, true, [5021, 0], true),
+        (4990, false, [5020, 5020], true),
+        (1, true, [10, 5000], false),
+        (1, true, [10, 5001], true),
     ] {
+        let (_, newer) = import::export_entries(&state(&[logged_at], true));
         let mut saved = Saved { is_replayed, ..state(&[10], true) };
         saved.groups[0] = LastRun { resumed_at: at(resumed_at), until: at(5000) }.encode();
-        let (saved, has_run) = merge(saved, b"", &newer, modified);
-        assert_eq!((has_run, saved.nflog.len()), (expected, 2), "{resumed_at} {modified}");
+        let (_, has_run) = merge(saved, b"", &newer, modified);
+        assert_eq!(has_run, expected, "{resumed_at} {logged_at} {modified}");
     }
 }
 
