@@ -98,7 +98,7 @@ pub struct Replay {
     next: usize,
     /// The configuration that replaces the recorded ones.
     fixed: Option<Config>,
-    /// Empty unless the configuration is `fixed`.
+    /// Empty unless the script is for a comparison, whose sides must treat them alike.
     single_posts: SinglePosts,
     /// The recorded flags of the current process.
     flags: String,
@@ -266,7 +266,8 @@ impl Replay {
 
     fn take(&mut self, action: &Action) -> Result<(), ReplayError> {
         let Run { engine: node, world, now, .. } = &mut self.run;
-        if self.fixed.is_some() && !self.single_posts.admits(now.wall, action) {
+        let is_comparison = self.script.purpose == Purpose::Compare;
+        if is_comparison && !self.single_posts.admits(now.wall, action) {
             return Ok(());
         }
         let post = |engine: &mut Engine, now, alert: &Alert| {
@@ -327,7 +328,7 @@ impl Replay {
                 let (alert, hold) = &**held;
                 node.replay_hold(*now, alert, *hold);
             }
-            Action::OpenPost { alert, post, is_followed } if self.fixed.is_some() => {
+            Action::OpenPost { alert, post, is_followed } if is_comparison => {
                 node.replay_open_post(*now, alert, post, *is_followed);
             }
             Action::BeatGap(_) | Action::OpenPost { .. } => {}
@@ -335,7 +336,7 @@ impl Replay {
             Action::Recover(failure) => node.replay_recovery(*now, failure),
             Action::Settled => node.replay_settled(*now),
             // A comparison continues after the last record.
-            Action::Stopping if self.script.purpose == Purpose::Compare => {}
+            Action::Stopping if is_comparison => {}
             Action::Stopping => node.handle(*now, Input::Shutdown),
             Action::Restart(restart) => return self.restart(restart),
         }

@@ -1,4 +1,4 @@
-//! The single posts of a what-if. The new configuration decides for how long they fire, so their
+//! The single posts of a what-if. The configuration of each side decides for how long they fire, so their
 //! posts replace their recorded holds and ends.
 
 use alloc::collections::BTreeSet;

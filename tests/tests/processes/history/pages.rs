@@ -250,6 +250,17 @@ fn what_if_finds_a_page_whose_receiver_is_gone() {
 }
 
 #[test]
+fn what_if_finds_no_change_in_the_same_file_while_single_posts_fire() {
+    let mut recording = begin(HOUR);
+    recording.at(HOUR - 60).post_once(&JOB).post_once(&B).at(HOUR);
+    let directory = recording.stop();
+    let file = directory.path().join("same.yml");
+    fs::write(&file, CONFIG).expect("the directory is ours");
+    let report = run(directory.path(), &["what-if", file.to_str().expect("UTF-8"), "--since=3h"]);
+    assert_has(&report, &["no notification would be added or rescheduled"]);
+}
+
+#[test]
 fn a_generated_test_repeats_the_requests_for_pages() {
     let (directory, _) = two_pages();
     for flags in [&[][..], &["--anonymise"]] {
