@@ -40,15 +40,21 @@ pub(super) fn start_late_lists(cx: &mut Context<'_>, own_key: &Arc<str>, flush: 
             continue;
         }
         let schedule = cx.schedule();
-        let steps = schedule.steps(&flush.route.receiver, *hash, alert);
         // The routes that select a person share one run, which another one may have begun.
         let is_paged = |receiver: &str| {
             let keys = entry.routes.iter().map(|route| group_key(config.tree.route(*route), entry));
             let mut keys = keys.chain([own_key.clone()]);
             keys.any(|key| has_page_since(cx, &key, *hash, receiver, Timestamp::EPOCH))
         };
-        let late = (steps.iter())
-            .filter(|step| step.entry.is_none() && step.due_at <= now && !is_paged(&step.receiver));
+        let on_call = schedule.on_call_receivers(&flush.route.receiver);
+        let unpaged = Vec::from_iter(on_call.filter(|receiver| !is_paged(receiver)));
+        if unpaged.is_empty() {
+            continue;
+        }
+        let steps = schedule.steps(&flush.route.receiver, *hash, alert);
+        let late = steps.iter().filter(|step| {
+            step.entry.is_none() && step.due_at <= now && unpaged.contains(&&step.receiver)
+        });
         for list in Vec::from_iter(late.filter_map(|step| schedule.late_list(*hash, step))) {
             cx.records.write_list_start(now, *hash, list);
         }

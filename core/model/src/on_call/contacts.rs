@@ -148,8 +148,9 @@ impl<'a> Roster<'a> {
     /// period, if that was within the period or at its end.
     pub fn person_since(self, receiver: &str, period: Range<Timestamp>) -> Option<Timestamp> {
         let schedule = self.schedules.schedule_of(receiver)?;
-        let last = self.selection(receiver, period.end)?;
         let start = period.start.max(period.end - DUTY_LOOKBACK);
+        self.next_boundary(schedule, start).filter(|at| *at <= period.end)?;
+        let last = self.selection(receiver, period.end)?;
         let last_other = successors(Some(start), |at| self.next_boundary(schedule, *at))
             .take_while(|at| *at < period.end)
             .filter(|at| self.selection(receiver, *at).is_none_or(|own| !own.is_same(&last)))
