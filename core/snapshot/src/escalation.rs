@@ -71,21 +71,17 @@ impl View {
     }
 
     /// Returns when the manual escalation with an ID was made, and the receivers that it has paged
-    /// about an alert.
+    /// about an alert. After a reload those are unknown.
     pub fn paged_by_hand(
         &self,
         request_id: &str,
         (id, entry): (AlertId, &Entry),
-        now: Timestamp,
     ) -> Option<(Timestamp, Vec<Arc<str>>)> {
         let mut all = self.records.manual_escalations().since(entry.nflog_hash, Timestamp::EPOCH);
         let (moved, request) = all.find(|(_, request)| *request.id == *request_id)?;
-        let mut steps = self.escalation_steps(id, entry, now);
-        steps.retain(|step| step.due_at == request.at);
-        if !steps.is_empty() {
-            return Some((request.at, steps.into_iter().map(|step| step.receiver).collect()));
+        if self.metrics.reloaded_at() > Some(request.at) {
+            return None;
         }
-        // A later action has moved the count again, so only the position of the step is left.
         let mut receivers = Vec::new();
         let routes = self.routes(id, entry);
         let routes = routes.iter().map(|route| self.config.tree.route(*route));

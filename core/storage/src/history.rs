@@ -59,7 +59,7 @@ pub use self::{
     },
     script::replay_input,
     search::{Episode, KINDS},
-    silence_changes::{SilenceChange, SilenceEvent},
+    silence_changes::{SilenceChange, SilenceEvent, SilenceVersions},
     stored::{StoredHistory, WHAT_IF_MEMORY_BYTES, files_until},
     timeline::{AuditAccess, TimelineEntry, TimelineEvent},
     write::{NotificationFields, Writer},

@@ -61,19 +61,32 @@ impl<'a> Roster<'a> {
         duty
     }
 
+    /// As [`paged_by`](Self::paged_by), for one `channel` that the receiver selects. A contact list
+    /// can have the address of a colleague, or an entry that selects one.
+    pub fn paged_via(self, receiver: &'a Arc<str>, channel: &str, at: Timestamp) -> Duty {
+        let duty = self.paged_by(receiver, at);
+        let owner = self.schedules.owner(channel);
+        if owner.is_none() || owner == duty.person.as_ref() {
+            return duty;
+        }
+        let inner = self.path_to(receiver, channel, at).pop().map(|own| self.paged_by(own, at));
+        let inner = inner.filter(|inner| inner.person.as_ref() == owner);
+        inner.unwrap_or_else(|| Duty { person: owner.cloned(), ..Duty::default() })
+    }
+
     /// Returns why `channel` is notified at the end of a firing period, by the first of some
     /// `on_call` receivers that selects it. Returns `None` if it is nobody's and none does.
-    pub fn duty_of<'r>(
+    pub fn duty_of(
         self,
         channel: &str,
-        mut on_call: impl Iterator<Item = &'r Arc<str>>,
+        mut on_call: impl Iterator<Item = &'a Arc<str>>,
         firing: Range<Timestamp>,
     ) -> Option<Duty> {
         let at = firing.end;
         match on_call.find(|receiver| self.selects(receiver, channel, at)) {
             Some(receiver) => Some(Duty {
                 since: self.selected_since(receiver, channel, firing),
-                ..self.paged_by(receiver, at)
+                ..self.paged_via(receiver, channel, at)
             }),
             None => {
                 let owner = self.schedules.owner(channel)?;

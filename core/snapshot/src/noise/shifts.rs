@@ -243,9 +243,8 @@ fn count_firings(
         };
         let sent = history.notification(id);
         let duty = history.duty(sent);
-        // A person's list can have the address of a colleague.
-        let owner = owners.get(&history.text(sent.receiver), at).map(|owner| &owner.name);
-        let person = owner.or_else(|| duty?.person.as_ref());
+        let owner = || Some(&owners.get(&history.text(sent.receiver), at)?.name);
+        let person = duty.and_then(|duty| duty.person.as_ref()).or_else(owner);
         let own = person.filter(|_| is_page(history, sent)).and_then(|name| by_person.get(name));
         let schedule = duty.and_then(|duty| schedules.get(duty.selected_by.as_ref()?));
         let running = own.into_iter().flatten().filter(|index| rows[**index].period.contains(&at));

@@ -12,7 +12,7 @@ use campana_base::time::Timestamp;
 use super::{
     AlertIndex, EventKind, HistoryFilter, Record, RecordedHistory, SilenceIndex,
     detail::{Detail, MuteCause},
-    silence_changes::{SilencedFiring, Versions},
+    silence_changes::{SilenceVersions, SilencedFiring},
     timeline::AuditAccess,
 };
 
@@ -78,7 +78,7 @@ impl RecordedHistory {
     /// period that were not lifted. The files must have been read with [`read`](Self::read).
     #[doc(hidden)]
     pub fn select_mutes(&self, query: &HistoryFilter) -> Vec<Mute> {
-        let versions = Versions::of(self, AuditAccess::Denied);
+        let versions = SilenceVersions::of(self, AuditAccess::Denied);
         self.select_mutes_with(query, &self.silenced_firings(query, &versions))
     }
 

@@ -51,7 +51,8 @@ pub(super) struct SilencedFiring {
 }
 
 /// The versions of all silences.
-pub(super) struct Versions<'a> {
+#[derive(Debug)]
+pub struct SilenceVersions<'a> {
     history: &'a RecordedHistory,
     /// Those of each silence by its ID, oldest first. Each file repeats the current one, which is
     /// listed once.
@@ -74,8 +75,9 @@ impl SilenceChange {
     }
 }
 
-impl<'a> Versions<'a> {
-    pub(super) fn of(history: &'a RecordedHistory, access: AuditAccess) -> Self {
+impl<'a> SilenceVersions<'a> {
+    /// Collects them. With `access`, it also finds who has made each.
+    pub fn of(history: &'a RecordedHistory, access: AuditAccess) -> Self {
         let mut by_id = BTreeMap::<_, Vec<SilenceIndex>>::new();
         for (index, silence) in history.silences() {
             let known = by_id.entry(&*silence.id.0).or_default();
@@ -132,7 +134,7 @@ impl<'a> Versions<'a> {
     }
 
     /// Returns the version of a silence that applied at a time, or else its first.
-    fn at(&self, index: SilenceIndex, at: Timestamp) -> SilenceIndex {
+    pub fn at(&self, index: SilenceIndex, at: Timestamp) -> SilenceIndex {
         let all = self.versions(index);
         *all.iter().rfind(|other| self.history.silence(**other).updated_at <= at).unwrap_or(&all[0])
     }
@@ -160,7 +162,7 @@ impl RecordedHistory {
     pub(super) fn silenced_firings(
         &self,
         query: &HistoryFilter,
-        versions: &Versions<'_>,
+        versions: &SilenceVersions<'_>,
     ) -> Vec<SilencedFiring> {
         let until = query.until.unwrap_or(Timestamp::MAX).min(self.recorded_until());
         let mut all = Vec::new();

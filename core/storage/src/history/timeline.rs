@@ -9,7 +9,7 @@ use super::{
     AlertIndex, Event, EventKind, HistoryFilter, Mute, MuteSource, NotificationRecord, PerAlert,
     RecordedHistory,
     on_call::AnyEvent,
-    silence_changes::{SilenceEvent, Versions},
+    silence_changes::{SilenceEvent, SilenceVersions},
 };
 
 /// One line of a timeline.
@@ -50,7 +50,7 @@ impl RecordedHistory {
     /// Returns the timeline of a query, oldest first. If the query is about some alerts, a silence
     /// appears only while it mutes one of them. Otherwise every version of a silence does.
     pub fn timeline(&self, query: &HistoryFilter, access: AuditAccess) -> Vec<TimelineEntry<'_>> {
-        let versions = Versions::of(self, access);
+        let versions = SilenceVersions::of(self, access);
         let silenced = self.silenced_firings(query, &versions);
         let mutes = self.select_mutes_with(query, &silenced).into_iter();
         let mut added = Vec::from_iter(mutes.map(|Mute { at, alert, source }| TimelineEntry {

@@ -265,11 +265,17 @@ fn receivers<'a>(
     cx: Context<'a>,
     why: &'a Explanation<'a>,
     id: AlertId,
-) -> impl Iterator<Item = (&'a Group, &'a [String], &'a Arc<str>)> {
-    let mut all = Vec::from_iter(why.groups.iter().flat_map(move |(group, muted)| {
-        let receivers = cx.view.group_receivers(group, cx.now).into_iter();
-        receivers.map(move |receiver| (*group, &**muted, receiver))
-    }));
+    predicted: &[DueStep],
+) -> impl Iterator<Item = (&'a Group, &'a [String], &'a Arc<str>)> + use<'a> {
+    // A later step can page somebody who is not on call yet.
+    let times = BTreeSet::from_iter(predicted.iter().map(|step| step.due_at));
+    let mut all = Vec::new();
+    for (group, muted) in &why.groups {
+        let mut seen = BTreeSet::new();
+        let own = [&cx.now].into_iter().chain(&times);
+        let own = own.flat_map(|at| cx.view.group_receivers(group, *at));
+        all.extend(own.filter(|name| seen.insert(*name)).map(|name| (*group, &**muted, name)));
+    }
     all.sort_by_cached_key(|&(group, _, receiver)| {
         let is_step = *receiver != cx.view.config.tree.route(group.route).receiver;
         let steps = cx.view.steps_to(receiver, (id, why.entry), cx.now);
@@ -310,7 +316,7 @@ fn receiver_list(
         None => " unless somebody acknowledges",
     };
     let mut lines = Vec::new();
-    for (group, muted, receiver) in receivers(cx, why, id) {
+    for (group, muted, receiver) in receivers(cx, why, id, &predicted) {
         // People have the role in which they have got the alert, or will get it.
         let duty_at = |at| cx.view.duty((group, receiver), why.entry, at);
         let Some(status) = notified::delivery_status(cx, (group, receiver), &[id]) else {
@@ -390,7 +396,7 @@ fn receiver_list(
                 @let reasons = reasons(cx, why, (id, since), receiver, duty.as_ref());
                 li {
                     span class=(*class) {
-                        (icon(name)) bdi { (people::name(cx, receiver, duty.as_ref())) }
+                        (icon(name)) bdi { (people::name(receiver, duty.as_ref())) }
                     }
                     span {
                         (text) @if !reasons.is_empty() { small { bdi { (reasons.join(", ")) } } }
@@ -473,7 +479,7 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
         // The item is for the receiver's own integrations. The person's channel has another one.
         let schedules = &cx.view.config.extensions().schedules;
         let owner = schedules.owner(&item.receiver);
-        let mut who = people::name(cx, owner.unwrap_or(&item.receiver), None);
+        let mut who = people::name(owner.unwrap_or(&item.receiver), None);
         let is_other_channel =
             |name: &Arc<str>| *name != item.receiver && schedules.owner(name) == owner;
         if owner.is_some() && forecast.first.iter().any(|other| is_other_channel(&other.receiver)) {
@@ -502,7 +508,7 @@ fn steps(
     forecast: Option<&Forecast>,
 ) -> Vec<Step> {
     let mut steps = forecast.map(|it| forecast_steps(cx, it)).unwrap_or_default();
-    let involved = receivers(cx, why, id).filter_map(|(group, _, receiver)| {
+    let involved = receivers(cx, why, id, &[]).filter_map(|(group, _, receiver)| {
         Some((group, receiver, notified::delivery_status(cx, (group, receiver), &[id])?))
     });
     let involved: Vec<_> = involved.collect();

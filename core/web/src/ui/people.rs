@@ -34,9 +34,12 @@ pub(super) fn name(receiver: &str, duty: Option<&Duty>) -> String {
 
 /// Names whom a receiver pages at a time.
 pub(super) fn paged_by(cx: Context<'_>, receiver: &Arc<str>, at: Timestamp) -> String {
-    let roster = cx.view.roster();
-    let channel = roster.first_channel(receiver, at).unwrap_or(receiver);
-    name(channel, Some(&roster.paged_by(receiver, at)))
+    paged_via(cx, receiver, cx.view.roster().first_channel(receiver, at).unwrap_or(receiver), at)
+}
+
+/// Names whom a receiver pages through one of the channels that it selects.
+fn paged_via(cx: Context<'_>, receiver: &Arc<str>, channel: &str, at: Timestamp) -> String {
+    name(channel, Some(&cx.view.roster().paged_via(receiver, channel, at)))
 }
 
 /// Names everybody whom some receivers page at a time.
@@ -62,15 +65,14 @@ pub(super) fn on_call<'a>(
 /// `ann (on call) via ann/sms`.
 pub(super) fn of_steps(cx: Context<'_>, steps: &[DueStep]) -> String {
     distinct(steps.iter().flat_map(|step| {
-        let owner = cx.view.config.extensions().schedules.owner(&step.receiver);
-        let duty = step
-            .entry
-            .as_ref()
-            .map(|run| cx.view.roster().paged_by(&run.step.receiver, step.due_at));
-        match duty.filter(|duty| owner.is_some() && duty.person.as_ref() == owner) {
-            Some(duty) => {
-                let channel = short(&step.receiver, NAME_MAX);
-                Vec::from([format!("{} via {channel}", name(&step.receiver, Some(&duty)))])
+        let schedules = &cx.view.config.extensions().schedules;
+        // An entry can also be the channel of a team, or select somebody else.
+        let is_personal =
+            schedules.owner(&step.receiver).is_some() && schedules.target(&step.receiver).is_none();
+        match step.entry.as_ref().filter(|_| is_personal) {
+            Some(run) => {
+                let who = paged_via(cx, &run.step.receiver, &step.receiver, step.due_at);
+                Vec::from([format!("{who} via {}", short(&step.receiver, NAME_MAX))])
             }
             None => recipients(cx, &step.receiver, step.due_at, !step.is_first()),
         }
@@ -81,17 +83,19 @@ pub(super) fn of_steps(cx: Context<'_>, steps: &[DueStep]) -> String {
 /// their list and, `with_own` integrations of the receiver, the chat of their team.
 fn recipients(cx: Context<'_>, receiver: &Arc<str>, at: Timestamp, with_own: bool) -> Vec<String> {
     let (config, roster) = (&cx.view.config, cx.view.roster());
-    let (person, first) =
-        (roster.paged_by(receiver, at).person, roster.first_channel(receiver, at));
+    let first = roster.first_channel(receiver, at);
     let contacts =
         roster.contacts(receiver, at).filter_map(|(delay, name)| delay.is_zero().then_some(name));
     let senders = with_own.then_some(receiver).into_iter().chain(contacts);
     let senders = senders
         .filter(|name| config.receiver(name).is_some_and(|own| !own.integrations.is_empty()));
-    let others = senders.filter(|name| *name != first.unwrap_or(receiver)).filter_map(|sender| {
-        let owner = roster.schedules.owner(sender);
-        (owner.is_none() || owner != person.as_ref()).then(|| name(owner.unwrap_or(sender), None))
-    });
+    let others =
+        senders.filter(|name| *name != first.unwrap_or(receiver)).map(|sender| {
+            match roster.schedules.owner(sender) {
+                Some(_) => paged_via(cx, receiver, sender, at),
+                None => name(sender, None),
+            }
+        });
     others.chain([paged_by(cx, receiver, at)]).collect()
 }
 
@@ -170,7 +174,7 @@ pub(super) fn holder(
     let reasons = Vec::from_iter(step_reason(cx, entry, &step).into_iter().chain(takeover));
     let is_person = to.duty.as_ref().is_some_and(|it| it.person.is_some());
     Some(html! {
-        b { bdi { (paged_by(cx, selecting, cx.now)) } }
+        b { bdi { (paged_via(cx, selecting, &to.receiver, cx.now)) } }
         @match to.status {
             DeliveryStatus::Notified(at) if at >= step.due_at => {
                 (if is_person { ", paged " } else { ", notified " }) (cx.time(at))

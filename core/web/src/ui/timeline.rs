@@ -298,7 +298,7 @@ impl Records<'_> {
         let receiver = self.history.text(sent.receiver);
         let is_person = duty.is_some_and(|duty| duty.person.is_some());
         let via = if is_person { format!(" via {}", short(&receiver, 60)) } else { String::new() };
-        (people::name(self.cx, &receiver, duty), via)
+        (people::name(&receiver, duty), via)
     }
 
     fn delivery(&self, delivery: Delivery<'_>, started_at: Timestamp) -> Step {

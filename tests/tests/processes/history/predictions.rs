@@ -1,6 +1,7 @@
 //! Rows, headlines, buttons and the routing tester name those whom the engine then pages.
 
 use campana_core::time::rfc3339::utc_millis;
+use campana_storage::history::EventKind;
 use serde_json::{Value, json};
 
 use super::{Request, json_of, recording::Recording};
@@ -294,11 +295,34 @@ fn a_colleague_whom_an_entry_of_a_contact_list_selects_is_named() {
     let (mut recording, page) =
         (Recording::on_monday(MAIN, &extensions), Recording::page_of(&DISK));
     let text = recording.fire(&DISK).at(60).read(&page);
-    assert_has(&text, "Next: dee (for ann) via dee-push at 06:02.");
+    assert_has(&text, "Next: dee (on call) via dee-push at 06:02.");
     assert_eq!(text.matches("will be notified at 06:02").count(), 1, "{text}");
     let text = recording.at(200).read(&page);
-    assert_has(&text, "dee (for ann), paged 06:02, no answer");
-    assert_has(&text, "06:02dee (for ann) was notified via dee-push");
+    assert_has(&text, "dee (on call), paged 06:02, no answer");
+    assert_has(&text, "06:02dee (on call) was notified via dee-push");
+}
+
+#[test]
+fn history_has_the_colleague_whom_an_entry_has_paged_and_a_page_names_their_successor() {
+    let extensions = with_contact_list("second")
+        .replace("{push: dee-push}", "{push: dee-push, help: dee-push}")
+        .replace("{push: lea-push}", "{push: lea-push, help: lea-push}")
+        + "\n- {name: second, on_call: {schedule: web, via: help}}";
+    let mut recording = Recording::on_monday(MAIN, &extensions);
+    let taken = json!({"schedule": "web", "person": "lea", "createdBy": "lea",
+        "startsAt": "2026-01-05T06:01:30Z", "endsAt": "2026-01-05T07:00:00Z"});
+    recording.fire(&DISK).at(60).post_json("/api/v2/overrides", &taken);
+    assert_has(
+        &recording.read(&Recording::page_of(&DISK)),
+        "lea (on call)will be notified at 06:02",
+    );
+    recording.at(200);
+    let history = recording.history();
+    let mut sent = history.events().iter().filter_map(|event| match event.kind {
+        EventKind::Notification(id) => history.duty(history.notification(id))?.person.clone(),
+        _ => None,
+    });
+    assert_eq!([sent.next(), sent.next()], ["ann", "lea"].map(|name| Some(name.into())));
 }
 
 #[test]
@@ -310,17 +334,17 @@ fn a_colleagues_address_in_a_contact_list_is_shown_as_theirs() {
     let (mut recording, page) =
         (Recording::on_monday(MAIN, &extensions), Recording::page_of(&DISK));
     let text = recording.fire(&DISK).at(60).read(&page);
-    assert_has(&text, "Next: bob (for ann) via bob/sms at 06:02.");
-    assert_has(&text, "bob (for ann)will be notified at 06:02");
+    assert_has(&text, "Next: bob via bob/sms at 06:02.");
+    assert_has(&text, "bobwill be notified at 06:02");
     let text = recording.at(200).read(&page);
-    assert_has(&text, "bob (for ann), paged 06:02, no answer");
-    assert_has(&text, "bob (for ann)notified at 06:02");
-    assert_has(&text, "06:02bob (for ann) was notified via bob/sms");
+    assert_has(&text, "bob, paged 06:02, no answer");
+    assert_has(&text, "bobnotified at 06:02");
+    assert_has(&text, "06:02bob was notified via bob/sms");
     assert_has(&recording.get("/", ""), "<bdi>bob</bdi>");
 
     // Both are woken if the colleague is first in the list, and the person with them.
     let at_once =
         extensions.replace("[ann-push, {after: 2m, receiver: bob/sms}]", "[bob/sms, ann-push]");
     let text = Recording::on_monday(MAIN, &at_once).read("/page");
-    assert_has(&text, "db-dutywakes ann (on call) and bob (for ann)");
+    assert_has(&text, "db-dutywakes ann (on call) and bob");
 }

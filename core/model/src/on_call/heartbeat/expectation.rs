@@ -158,7 +158,7 @@ impl OwnExpectation {
         let is_edit = digest != self.own.rules;
         if is_edit {
             let awaited = self.own.awaited.edited(rules, &last.without_failure(), now);
-            let previous_since = Some(self.own.since);
+            let previous_since = Some(self.own.since.min(now));
             self.own = Expectation { rules: digest, since: now, previous_since, awaited };
         }
         is_edit

@@ -67,7 +67,7 @@ pub(super) fn alerts(cx: Context<'_>, query: &Query) -> Vec<AlertId> {
 fn escalated_to(cx: Context<'_>, id: &str, alerts: &[AlertId]) -> Option<String> {
     let (mut receivers, mut time) = (BTreeSet::new(), None);
     for (alert, entry) in alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?))) {
-        let (at, paged) = cx.view.paged_by_hand(id, (alert, entry), cx.now)?;
+        let (at, paged) = cx.view.paged_by_hand(id, (alert, entry))?;
         receivers.extend(paged);
         time = Some(at);
     }

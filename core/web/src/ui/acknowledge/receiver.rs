@@ -67,7 +67,7 @@ pub(super) fn choice(cx: Context<'_>, query: &Query, has_form: bool) -> Markup {
     let (on_call, mut others): (Vec<_>, Vec<_>) = config.receivers.iter().partition(has_schedule);
     others.retain(|receiver| !receiver.integrations.is_empty());
     let option = |name: &Arc<str>| {
-        let (who, own) = (people::everybody(cx, [name], cx.now), people::name(cx, name, None));
+        let (who, own) = (people::everybody(cx, [name], cx.now), people::name(name, None));
         html! { option value=(name) selected[chosen(query) == Some(name)] {
             (short(name, 60)) @if who != own { ": " (who) }
         } }

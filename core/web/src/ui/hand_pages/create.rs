@@ -95,7 +95,7 @@ fn recipients(cx: Context<'_>, receiver: &Receiver, labels: &Labels) -> Markup {
     let mut steps = cx.prediction.steps_from(&receiver.name, labels, cx.now);
     steps.retain(|step| cx.now < step.due_at);
     html! {
-        @if who == people::name(cx, &receiver.name, None) {
+        @if who == people::name(&receiver.name, None) {
             "notifies by " (and(&kinds))
         } @else {
             "wakes " bdi { (who) }

@@ -12,11 +12,10 @@ use core::time::Duration;
 use campana_base::{hash::xxh64, map::Map, time::Timestamp};
 use campana_integrations::integration::pagers;
 use campana_labels::Labels;
-use campana_model::silence::Silence;
 use campana_snapshot::noise::Report;
 use campana_storage::history::{
-    AlertIndex, Episode, HistoryFilter, NotificationReason, NotificationRecord, PageChange,
-    PerAlert, RecordedHistory,
+    AlertIndex, AuditAccess, Episode, HistoryFilter, NotificationReason, NotificationRecord,
+    PageChange, PerAlert, RecordedHistory, SilenceVersions,
     on_call::{AcknowledgementEvent, PageEvent},
 };
 
@@ -95,9 +94,6 @@ struct LaneOrder {
     /// The lanes are numbered in the order in which they are found.
     number: usize,
 }
-
-/// The versions of each silence, oldest first. An edit can replace the author.
-struct SilenceAuthors<'a>(BTreeMap<&'a str, Vec<&'a Silence>>);
 
 /// The totals of a period.
 #[derive(Default)]
@@ -233,14 +229,15 @@ impl<'a> Selection<'a> {
         };
         let (rows, count) = self.rows(&mut labels_of_lane);
         let row_of = |alert: AlertIndex| rows[alert].map(|row| row as usize);
-        let (mut lanes, authors) = (BTreeMap::new(), SilenceAuthors::of(history));
+        let mut lanes = BTreeMap::new();
+        let versions = SilenceVersions::of(history, AuditAccess::Denied);
         for episode in &self.episodes {
             if let Some(row) = row_of(episode.alert).filter(|row| *row < HISTORY_LANES_MAX) {
                 let lane = lanes.entry(row).or_insert_with(|| {
                     let link = episode_link(cx, history, episode, self.until);
                     Lane::new(labels_of_lane(episode.alert), link)
                 });
-                lane.add(history, episode, &authors, (self.since, self.until));
+                lane.add(history, episode, &versions, (self.since, self.until));
             }
         }
         let mut lanes = Vec::from_iter(lanes.into_values());
@@ -262,7 +259,7 @@ impl<'a> Selection<'a> {
                 let Some(lane) = lanes.get_mut(row) else { continue };
                 if history.reason(sent) == NotificationReason::EscalationStep {
                     let text =
-                        format!("escalated to {}", people::name(cx, &receiver, history.duty(sent)));
+                        format!("escalated to {}", people::name(&receiver, history.duty(sent)));
                     let alerts = count_in(row, &mut alerts_of(history, sent));
                     lane.on_call.push(OnCallEvent { at, text, alerts });
                 }
@@ -357,23 +354,6 @@ impl<'a> Selection<'a> {
     }
 }
 
-impl<'a> SilenceAuthors<'a> {
-    fn of(history: &'a RecordedHistory) -> Self {
-        let mut by_id = BTreeMap::<_, Vec<_>>::new();
-        for (_, version) in history.silences() {
-            by_id.entry(&*version.id.0).or_default().push(version);
-        }
-        Self(by_id)
-    }
-
-    /// Returns the author that a silence had at a time, or else its first.
-    fn at(&self, silence: &Silence, at: Timestamp) -> &'a str {
-        let versions = &self.0[&*silence.id.0];
-        let current = versions.iter().rfind(|version| version.updated_at <= at);
-        &current.unwrap_or(&versions[0]).created_by
-    }
-}
-
 impl Lane<'_> {
     const fn new(labels: Labels, first_link: String) -> Self {
         Self {
@@ -396,7 +376,7 @@ impl Lane<'_> {
         &mut self,
         history: &RecordedHistory,
         episode: &Episode,
-        authors: &SilenceAuthors<'_>,
+        versions: &SilenceVersions<'_>,
         (since, until): (Timestamp, Timestamp),
     ) {
         let end = episode.ended_at.unwrap_or(until).min(until);
@@ -405,13 +385,16 @@ impl Lane<'_> {
         self.starts_at = self.starts_at.min(episode.starts_at);
         self.alerts.insert(episode.alert);
         self.firing += usize::from(episode.ended_at.is_none());
-        for silence in episode.silences.iter().map(|index| history.silence(*index)) {
+        for &index in &episode.silences {
+            let silence = history.silence(index);
             let from = silence.starts_at.max(since);
             let to = silence.ends_at.min(until);
             if from < to {
                 self.silenced_alerts.insert(episode.alert);
-                let author = || authors.at(silence, silence.starts_at.max(episode.starts_at));
-                self.silenced.entry((from, to)).or_insert_with(|| short(author(), 40));
+                // An edit can replace the author.
+                let first = versions.at(index, silence.starts_at.max(episode.starts_at));
+                let author = || short(&history.silence(first).created_by, 40);
+                self.silenced.entry((from, to)).or_insert_with(author);
             }
         }
     }
