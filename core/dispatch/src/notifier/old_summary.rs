@@ -40,6 +40,13 @@ use crate::{
     submission::side_plan,
 };
 
+/// From this size, summaries are opened one after the other. Receivers that fail together retry
+/// together, and each attempt takes several times the size of its pages.
+const LARGE_SUMMARY_BYTES: usize = 256 << 10;
+
+/// The time from one large summary to the next.
+const LARGE_SUMMARY_PAUSE: Duration = Duration::from_millis(250);
+
 /// How often a member with old pages checks whether its cluster has settled.
 const SETTLE_RECHECK: Duration = Duration::from_secs(1);
 
@@ -106,6 +113,12 @@ impl Notifier {
         if !self.is_settled() {
             return self.old_summaries.queue(integration).review_by(now.instant + SETTLE_RECHECK);
         }
+        let bytes: usize = cx.log.old_pages().of(integration).map(|page| page.bytes()).sum();
+        let is_large = bytes >= LARGE_SUMMARY_BYTES && !self.is_stopping;
+        let next_large_at = self.old_summaries.next_large_at;
+        if is_large && now.instant < next_large_at {
+            return self.old_summaries.queue(integration).review_by(next_large_at);
+        }
         let due = self.review_old_pages(cx, integration);
         let turn = self.summary_turn(cx);
         for (scope, pages) in &due {
@@ -116,6 +129,9 @@ impl Notifier {
                 let (plan, _) = self.old_summary_plan(cx, integration, scope, pages);
                 let id = self.deliveries.open(now.instant, plan);
                 self.old_summaries.on_opened(id, scope.clone());
+                if is_large {
+                    self.old_summaries.next_large_at = now.instant + LARGE_SUMMARY_PAUSE;
+                }
             }
         }
         let queue = self.old_summaries.queue(integration);

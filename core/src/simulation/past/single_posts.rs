@@ -1,5 +1,5 @@
-//! The single posts of a what-if. The configuration of each side decides for how long they fire, so their
-//! posts replace their recorded holds and ends.
+//! The single posts of a what-if. Each side's configuration decides for how long they fire, so
+//! their posts replace their recorded holds and ends.
 
 use alloc::collections::BTreeSet;
 

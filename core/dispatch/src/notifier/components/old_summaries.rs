@@ -42,6 +42,8 @@ pub(crate) struct OldSummaries {
     open: BTreeMap<DeliveryId, Batch>,
     /// When a peer last notified each integration without this member learning of it in time.
     notified_apart_at: BTreeMap<IntegrationSlot, Timestamp>,
+    /// When the next large summary may be opened.
+    pub(crate) next_large_at: Instant,
 }
 
 /// The properties that the pages of one summary share.

@@ -209,6 +209,22 @@ fn the_pages_of_one_alert_share_its_memory_and_keep_its_text_through_a_restart()
 }
 
 #[test]
+fn large_summaries_that_are_due_together_are_sent_one_after_the_other() {
+    let mut test = large_pages(8, true);
+    test.kill(0);
+    ["a", "b", "c"].into_iter().for_each(|name| test.recover_at(1600.0, name));
+    test.start(0);
+    test.until(1700.0);
+    let [a, b, c] = ["a", "b", "c"].map(|name| {
+        let mut received = test.fleet.world.receivers().received(name).iter();
+        received.find(|request| request.status == 200).expect("a summary").at
+    });
+    for pause in [b.since(a), c.since(b)] {
+        assert!((200..1000).contains(&pause.as_millis()), "{pause:?}");
+    }
+}
+
+#[test]
 fn beyond_32_mib_the_integration_with_the_most_abandons_its_least_severe_pages() {
     let mut test = large_pages(600, false);
     // 512 texts fill the memory, and each page adds a little.
