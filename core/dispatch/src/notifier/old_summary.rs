@@ -294,8 +294,11 @@ impl Notifier {
         if matches!(finished.end, End::Delivered(_)) {
             self.on_old_summary_delivered(cx, finished, &batch);
         }
-        // At a shutdown, no timer would send the resolution.
-        self.open_old_summaries(cx, integration);
+        // At a shutdown, no timer would send the resolution. But a summary that a gate has kept
+        // from its attempt would be canceled again, without end.
+        if !(self.is_stopping && batch.pages.is_empty()) {
+            self.open_old_summaries(cx, integration);
+        }
         self.schedule_background_work(self.old_summaries.next_at());
     }
 
