@@ -114,8 +114,8 @@ fn follow<'c>(
     entries
 }
 
-/// Returns the keys whose page of an alert is that of a firing before its current one, which has
-/// reached their person otherwise.
+/// Returns the keys of broken channels whose page of an alert is that of a firing before its
+/// current one, which has reached their person otherwise.
 pub(crate) fn outdated_pages(cx: &Context<'_>, entry: &alert::Entry) -> Vec<Key> {
     if !may_have_pages(cx) {
         return Vec::new();
@@ -128,6 +128,8 @@ pub(crate) fn outdated_pages(cx: &Context<'_>, entry: &alert::Entry) -> Vec<Key>
     };
     let keys = cx.log.alert_keys(cx.state.config, entry);
     keys.filter(|key| cx.log.pending(key).is_some_and(|own| own.lists.iter().any(is_outdated)))
+        // A call that only waits for a busy phone may wake somebody whom an SMS has not.
+        .filter(|key| cx.health.is_failing(&key.receiver))
         .collect()
 }
 
