@@ -92,7 +92,9 @@ impl ShiftReport {
         let history = merged.as_ref().or(members.first()).expect("there is at least one member");
         count_firings(&mut rows, history, &owners, &schedules);
         let unread = members.iter().flat_map(|member| member.read_errors().iter().cloned());
-        let notes = unread.chain(unknown_note(unknown.length())).collect();
+        let unknown_note = unknown_note(unknown.length())
+            .map(|note| note + ", except within a shift that is recorded on both sides");
+        let notes = unread.chain(unknown_note).collect();
         let gaps = shared_gaps(members, period.start, period.end);
         Self { period, clock: clock.clone(), rows, gaps, notes }
     }

@@ -134,4 +134,7 @@ receivers:
         Vec::from_iter(recording.at(96 * HOUR).get(&path, "").lines().skip(1)),
         ["db,ann", "web,bob"].map(|shift| format!("{shift},{period},24.00,false,1"))
     );
+    let listed = json_of(recording.get(&path.replace("format=csv&", ""), "").as_bytes());
+    let note = listed["notes"][0].as_str().expect("a note on the gaps");
+    assert!(note.ends_with("except within a shift that is recorded on both sides"), "{note}");
 }
