@@ -4,7 +4,7 @@
 fullnameOverride: campana
 image:
   repository: registry.example/campana
-  tag: "0.8.0-dev"
+  tag: "0.8.0"
 replicaCount: 3
 podAntiAffinity: soft
 podDisruptionBudget: {maxUnavailable: 1}
