@@ -11,7 +11,7 @@ use campana_model::{
     page_label::is_page,
 };
 use campana_snapshot::selects;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{context::Context, formatting::short};
 
@@ -108,7 +108,7 @@ impl<'a> Context<'a> {
 
 /// Renders the user's name for the navigation bar, as a link to the permissions, or the link to
 /// sign in.
-pub(super) fn badge(cx: Context<'_>) -> Markup {
+pub(super) fn badge(cx: Context<'_>) -> Html {
     html! {
         @if let Some(user) = cx.user() {
             a #user href=(cx.link("/settings", &[]) + "#access") {
@@ -121,7 +121,7 @@ pub(super) fn badge(cx: Context<'_>) -> Markup {
 }
 
 /// Explains, above a form, that the user lacks its permission.
-pub(super) fn limits(cx: Context<'_>, permission: Permission) -> Markup {
+pub(super) fn limits(cx: Context<'_>, permission: Permission) -> Html {
     html! {
         @if !cx.may(permission) {
             p #limits.error {
@@ -134,7 +134,7 @@ pub(super) fn limits(cx: Context<'_>, permission: Permission) -> Markup {
 }
 
 /// Renders the section of the settings page that lists all permissions.
-pub(super) fn section(cx: Context<'_>) -> Markup {
+pub(super) fn section(cx: Context<'_>) -> Html {
     let Some(actor) = cx.actor else { return html! {} };
     html! {
         section.card #access aria-labelledby="ah" {

@@ -15,7 +15,7 @@ use alloc::{
     vec::Vec,
 };
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub(super) use self::form::Purpose;
 pub use self::outcome::Outcome;
@@ -82,7 +82,7 @@ pub fn parse_matcher_sets<'a>(
 }
 
 /// Renders the page for the alerts that `link`, `filter`, `receiver` and `alert` select.
-pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
+pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Html {
     let all = |name| query.iter().filter(move |(key, _)| key == name).map(|(_, it)| &**it);
     let link = all("link").next_back().map(ShortLink::parse);
     let stamp = all(LinkStamp::PARAMETER).next_back().map(LinkStamp::parse);
@@ -136,7 +136,7 @@ pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
 
 /// Drops the alerts of pages by hand, which a filter selects only by their label. If no other alert
 /// fires, returns links to the pages.
-fn drop_pages(cx: Context<'_>, alerts: &mut Vec<(AlertId, &Entry)>) -> Option<Markup> {
+fn drop_pages(cx: Context<'_>, alerts: &mut Vec<(AlertId, &Entry)>) -> Option<Html> {
     let dropped = alerts.extract_if(.., |(_, entry)| is_page(&entry.alert.labels));
     let pages = dropped.filter_map(|(_, entry)| hand_pages::of_alert(cx, entry));
     let open = hand_pages::newest_first(pages.filter(|page| page.is_open()));
@@ -178,7 +178,7 @@ fn retain_notified(
     similar.difference(&own).count()
 }
 
-pub(super) fn damaged(cx: Context<'_>, query: &Query, why: &str) -> Markup {
+pub(super) fn damaged(cx: Context<'_>, query: &Query, why: &str) -> Html {
     frame(cx, query, &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } })
 }
 
@@ -206,7 +206,7 @@ fn reaches<'a>(
 
 /// Renders the page for a row of the alert list. An action can take a row out of its filtered list,
 /// so without one the page shows the alerts of the last action.
-pub(super) fn of_row(cx: Context<'_>, query: &Query, row: Option<&[AlertId]>) -> Markup {
+pub(super) fn of_row(cx: Context<'_>, query: &Query, row: Option<&[AlertId]>) -> Html {
     let ids = row.map_or_else(|| outcome::alerts(cx, query), <[_]>::to_vec);
     let note = html! { "This problem is resolved or no longer matches the search." };
     page(cx, query, &[], &ids, ids.is_empty().then_some(note))
@@ -218,8 +218,8 @@ fn page(
     query: &Query,
     filter: &[Matcher],
     ids: &[AlertId],
-    note: Option<Markup>,
-) -> Markup {
+    note: Option<Html>,
+) -> Html {
     let purpose = Purpose::of(query);
     let entries = ids.iter().filter_map(|id| cx.view.alerts.get(id.0));
     let (resolved, mut firing): (Vec<&Entry>, Vec<&Entry>) =
@@ -328,7 +328,7 @@ fn without<'a>(query: &'a Query, names: &[&str]) -> Vec<(&'a str, &'a str)> {
     pairs.filter(|(name, _)| !outcomes.contains(name) && !names.contains(name)).collect()
 }
 
-fn frame(cx: Context<'_>, query: &Query, main: &Markup) -> Markup {
+fn frame(cx: Context<'_>, query: &Query, main: &Html) -> Html {
     let title = Purpose::of(query).title();
     let main = html! {
         h1 { (title) }
@@ -346,7 +346,7 @@ fn acknowledgements(
     firing: &[&Entry],
     released: &[AlertId],
     query: &Query,
-) -> Markup {
+) -> Html {
     let known = cx.view.acknowledgements();
     let all = firing.iter().flat_map(|it| known.all_active(it.nflog_hash, cx.now));
     let all: BTreeMap<_, _> = all.map(|it| ((it.starts_at, &it.id), it)).collect();
@@ -394,7 +394,7 @@ fn acknowledgements(
     }
 }
 
-fn release_button(cx: Context<'_>, id: &str, released: &[AlertId]) -> Markup {
+fn release_button(cx: Context<'_>, id: &str, released: &[AlertId]) -> Html {
     html! { p { button type="submit" name="expire" value=(id) {
         (on_call::release_label(cx, released))
     } } }
@@ -448,7 +448,7 @@ fn history_link(cx: Context<'_>, query: &Query, resolved: &[&Entry]) -> String {
 }
 
 /// Says who has escalated the firings of some alerts, and why.
-fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Markup {
+fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Html {
     let mut all = BTreeMap::<_, (_, usize)>::new();
     for entry in firing {
         for it in cx.view.manual_escalations(entry, firing::start(&entry.alert)) {
@@ -468,7 +468,7 @@ fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Markup {
     } }
 }
 
-fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
+fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Html {
     let more = |entry: &Entry| {
         html! {
             @if cx.view.acknowledgement(entry, cx.now).is_some() { " · acknowledged" }

@@ -29,7 +29,7 @@ use campana_snapshot::{
 };
 use campana_storage::history::{HistoryFilter, RecordedHistory, StoredHistory};
 use campana_template::subject_of;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     acknowledge,
@@ -87,7 +87,7 @@ fn current_alert(
     why: &Explanation<'_>,
     history: Option<&RecordedHistory>,
     days: Option<u32>,
-) -> Markup {
+) -> Html {
     let alert = &why.entry.alert;
     let fingerprint = why.entry.fingerprint.to_string();
     let text = headline(&alert.annotations);
@@ -163,7 +163,7 @@ fn status_line(
     why: &Explanation<'_>,
     (id, since): (AlertId, Timestamp),
     ack: &Acknowledged<'_>,
-) -> Markup {
+) -> Html {
     let alert = &why.entry.alert;
     let class = severity_of(&alert.labels);
     let name = match class {
@@ -231,7 +231,7 @@ fn actions(
     (id, entry): (AlertId, &Entry),
     fingerprint: &str,
     ack: &Acknowledged<'_>,
-) -> Markup {
+) -> Html {
     let alert = &entry.alert;
     let runbook = alert.annotations.get("runbook_url").filter(|it| is_link(it));
     let graph = Some(&*alert.generator_url).filter(|it| is_link(it));
@@ -309,7 +309,7 @@ fn receiver_list(
     why: &Explanation<'_>,
     (id, since): (AlertId, Timestamp),
     forecast: Option<&Forecast>,
-) -> Markup {
+) -> Html {
     let predicted = cx.prediction.steps(id);
     let condition = match cx.view.acknowledgement(why.entry, cx.now) {
         Some(_) => " if the alert outlasts the acknowledgement",
@@ -413,7 +413,7 @@ fn failure(
     (group, receiver): (&Group, &Arc<str>),
     entry: &Entry,
     notified_at: Option<Timestamp>,
-) -> Markup {
+) -> Html {
     let (mut reached, mut failing) = (Vec::new(), Vec::new());
     for (integration, logged) in cx.view.receiver_log(&group.key, receiver) {
         let health =
@@ -617,7 +617,7 @@ fn describe_grouping(by: &GroupBy) -> String {
 }
 
 /// Shows the alert's receivers with the matchers that route it to each, and then its steps.
-fn routing(cx: Context<'_>, id: AlertId, entry: &Entry) -> Markup {
+fn routing(cx: Context<'_>, id: AlertId, entry: &Entry) -> Html {
     let labels = &entry.alert.labels;
     let mut ids = Vec::new();
     cx.view.config.tree.matches(labels, &mut ids);

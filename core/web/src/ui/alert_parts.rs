@@ -9,7 +9,7 @@ use campana_labels::{
     job_output::{HEARTBEAT_ALERT, OUTPUT_ANNOTATION},
 };
 use campana_storage::history::{Episode, Gap, HistoryFilter, RecordedHistory};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -46,7 +46,7 @@ pub(super) fn episode_link(
 }
 
 /// Says when a firing began and how long it lasted, by records that end at `until`.
-pub(super) fn period(cx: Context<'_>, episode: &Episode, until: Timestamp) -> Markup {
+pub(super) fn period(cx: Context<'_>, episode: &Episode, until: Timestamp) -> Html {
     let start = episode.starts_at;
     html! {
         @match episode.ended_at {
@@ -64,7 +64,7 @@ pub(super) fn title_of(labels: &Labels, annotations: &Labels) -> String {
     }
 }
 
-pub(super) fn crumbs(cx: Context<'_>, labels: &Labels) -> Markup {
+pub(super) fn crumbs(cx: Context<'_>, labels: &Labels) -> Html {
     let name = labels.get("alertname").unwrap_or("no name");
     let filter = equals("alertname", labels.get("alertname").unwrap_or_default());
     let subject = subjects::subject(labels);
@@ -81,7 +81,7 @@ pub(super) fn crumbs(cx: Context<'_>, labels: &Labels) -> Markup {
     }
 }
 
-pub(super) fn labels(cx: Context<'_>, labels: &Labels) -> Markup {
+pub(super) fn labels(cx: Context<'_>, labels: &Labels) -> Html {
     html! {
         section.card aria-labelledby="labels" {
             h2 #labels { "Labels" }
@@ -100,7 +100,7 @@ pub(super) fn labels(cx: Context<'_>, labels: &Labels) -> Markup {
     }
 }
 
-pub(super) fn annotations(labels: &Labels, annotations: &Labels) -> Markup {
+pub(super) fn annotations(labels: &Labels, annotations: &Labels) -> Html {
     let is_heartbeat = labels.get("alertname") == Some(HEARTBEAT_ALERT);
     html! {
         @if !annotations.is_empty() {
@@ -134,7 +134,7 @@ pub(super) fn last_days(
     labels: &Labels,
     history: Option<&RecordedHistory>,
     days: Option<u32>,
-) -> Markup {
+) -> Html {
     let link = cx.link(&format!("/alerts/{fingerprint}"), &[("days", "7")]);
     let filter = all_equal(labels);
     html! {
@@ -161,7 +161,7 @@ pub(super) fn last_days(
     }
 }
 
-fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
+fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Html {
     let span = Duration::from_secs(u64::from(days) * 86_400);
     let from = cx.now - span;
     let history_filter =
@@ -205,13 +205,13 @@ fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
 }
 
 /// Lists the reasons why some history was not read.
-pub(super) fn read_error_list(history: &RecordedHistory) -> Markup {
+pub(super) fn read_error_list(history: &RecordedHistory) -> Html {
     let read_errors = history.read_errors();
     html! { @for error in read_errors { p.error role="alert" { (error) } } }
 }
 
 /// Lists the latest of the periods without history.
-pub(super) fn gap_list(cx: Context<'_>, gaps: &[Gap]) -> Markup {
+pub(super) fn gap_list(cx: Context<'_>, gaps: &[Gap]) -> Html {
     let earlier = gaps.len().saturating_sub(GAPS_MAX);
     html! {
         @for gap in &gaps[earlier..] {

@@ -15,7 +15,7 @@ use campana_labels::{Labels, Regex};
 use campana_model::alert::{Entry, firing};
 use campana_snapshot::{AlertFilter, Scratch};
 use campana_template::subjects_of;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     acknowledge,
@@ -231,7 +231,7 @@ impl ListData<'_> {
     }
 
     /// Renders the overview of some alerts, unless one page can list them all.
-    fn overview(&self, part: Part, alerts: &[AlertId], more: &[(&str, &str)]) -> Markup {
+    fn overview(&self, part: Part, alerts: &[AlertId], more: &[(&str, &str)]) -> Html {
         html! { @if part.pages > 1 || alerts.len() > PAGE_ALERTS_MAX {
             (overview::show(&self.cx.entries(alerts), &self.label_links(more)))
         } }
@@ -292,11 +292,7 @@ fn select<'a>(cx: Context<'a>, choice: &Choice) -> Selection<'a> {
 
 /// Renders the acknowledge page. With `open`, it is for that row of the list, and otherwise for the
 /// alerts of a link.
-pub(super) fn acknowledge_page(
-    cx: Context<'_>,
-    list: &Choice,
-    query: &[(String, String)],
-) -> Markup {
+pub(super) fn acknowledge_page(cx: Context<'_>, list: &Choice, query: &[(String, String)]) -> Html {
     let query = &acknowledge::receiver::with_choice(cx, query);
     if list.open.is_empty() {
         return acknowledge::of_link(cx, query);
@@ -311,7 +307,7 @@ pub(super) fn acknowledge_page(
 }
 
 /// Renders the list.
-pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
+pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Html {
     let Selection { filters, words, receiver, mut gathered } = select(cx, choice);
     let labels = cx.view.alerts.iter().map(|(_, entry)| &entry.alert.labels);
     let mut unknown = filters.unknown_names(cx.view, labels);
@@ -344,7 +340,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     layout::frame(cx, head, &main)
 }
 
-fn search(data: &ListData<'_>) -> Markup {
+fn search(data: &ListData<'_>) -> Html {
     let ListData { cx, choice, filters, words, .. } = data;
     let own = [choice.view_pairs(), choice.state_pairs()].concat();
     let kept = choice.state_pairs();
@@ -392,7 +388,7 @@ fn search(data: &ListData<'_>) -> Markup {
     }
 }
 
-fn view_menu(data: &ListData<'_>) -> Markup {
+fn view_menu(data: &ListData<'_>) -> Html {
     let ListData { cx, choice, .. } = data;
     let names =
         if let Rows::Labels(names) = &choice.rows { names.join(", ") } else { String::new() };
@@ -449,7 +445,7 @@ fn view_menu(data: &ListData<'_>) -> Markup {
     }
 }
 
-fn tabs(data: &ListData<'_>, gathered: &Gathered<'_>) -> Markup {
+fn tabs(data: &ListData<'_>, gathered: &Gathered<'_>) -> Html {
     let total = gathered.problems.len();
     let what = match data.choice.rows {
         Rows::Groups => "group",
@@ -478,7 +474,7 @@ fn tabs(data: &ListData<'_>, gathered: &Gathered<'_>) -> Markup {
 }
 
 /// Renders the links that add or remove the filters of a responder.
-fn shortcuts(data: &ListData<'_>) -> Markup {
+fn shortcuts(data: &ListData<'_>) -> Html {
     let ListData { cx, choice, filters, .. } = data;
     let own = [choice.view_pairs(), choice.state_pairs()].concat();
     let toggle = |filter: &str, label: &str| {
@@ -500,7 +496,7 @@ fn shortcuts(data: &ListData<'_>) -> Markup {
     } }
 }
 
-fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
+fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Html {
     let ListData { cx, choice, .. } = data;
     if !choice.open.is_empty() {
         let open = gathered.problems.iter_mut().find(|it| it.id(cx.view) == choice.open);
@@ -524,7 +520,7 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
         return empty_state(data, gathered.tabs);
     }
     let overview = data.overview(part, &gathered.alerts, &[]);
-    let rows = rows_of(data, problems, is_single || choice.all_open, overview.0.len());
+    let rows = rows_of(data, problems, is_single || choice.all_open, size(&overview));
     let by_rank = choice.order == Order::Worst;
     html! {
         (overview)
@@ -557,7 +553,7 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
 }
 
 /// Renders the bulk actions for the selected problems.
-fn bulk(cx: Context<'_>) -> Markup {
+fn bulk(cx: Context<'_>) -> Html {
     html! {
         div.bulk role="toolbar" aria-label="Actions for the selected problems" {
             span.n { "selected" }
@@ -573,18 +569,23 @@ fn bulk(cx: Context<'_>) -> Markup {
     }
 }
 
+/// Returns the bytes of some HTML, whose type gives access to its text only by value.
+fn size(html: &Html) -> usize {
+    html.clone().into_string().len()
+}
+
 /// Renders the rows of one page, each with as many alerts as fit into the page's size limit.
 fn rows_of(
     data: &ListData<'_>,
     problems: &mut [Problem<'_>],
     is_open: bool,
     overview_bytes: usize,
-) -> Vec<(usize, Markup)> {
+) -> Vec<(usize, Html)> {
     let alerts: Vec<&[AlertId]> = problems.iter().map(|it| &*it.alerts).collect();
     let to = notified::receiver_statuses(data.cx, &alerts);
     let shared: Vec<Labels> = problems.iter().map(|it| it.shared(data.cx.view)).collect();
     let subjects = row_subjects(data.cx, problems, &shared);
-    let heads: Vec<Markup> = (problems.iter().zip(&to).zip(shared.iter().zip(&subjects)))
+    let heads: Vec<Html> = (problems.iter().zip(&to).zip(shared.iter().zip(&subjects)))
         .map(|((problem, to), (shared, subject))| summary(data, problem, to, shared, subject))
         .collect();
     let silences = data.silences(problems);
@@ -594,7 +595,7 @@ fn rows_of(
     // A row also has its enclosing tags, and may link to all its alerts.
     let frame_bytes = data.link(&[]).len() + 230;
     let taken: usize = (heads.iter().zip(&controls))
-        .map(|(head, it)| head.0.len() + it.checkbox.0.len() + it.buttons.0.len() + frame_bytes)
+        .map(|(head, own)| size(head) + size(&own.checkbox) + size(&own.buttons) + frame_bytes)
         .sum();
     let assets = ["style.css", "app.js"].into_iter().filter_map(super::asset);
     let asset_bytes: usize = assets.map(|asset| asset.body.len()).sum();
@@ -613,7 +614,7 @@ fn rows_of(
         let mut shown = Vec::new();
         for line in lines(data, problem, &problem.alerts[..room], shared) {
             // The labels are shown, or loaded later, together with the first alert.
-            let bytes = line.0.len() + if shown.is_empty() { labels.0.len() } else { 0 };
+            let bytes = size(&line) + if shown.is_empty() { size(&labels) } else { 0 };
             if bytes > bytes_left {
                 // The remaining alerts are behind a link, so that the list has no gaps.
                 alerts_left = shown.len();
@@ -648,7 +649,7 @@ fn rows_of(
 }
 
 /// Shows one problem with all its alerts, paginated.
-fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Markup {
+fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Html {
     let part = Part::new(data.choice.page, problem.alerts.len(), PAGE_ALERTS_MAX);
     problem.sort(data.cx.view, part.end());
     let to = notified::receiver_statuses(data.cx, &[&problem.alerts]);
@@ -680,11 +681,11 @@ fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Markup {
 fn row(
     data: &ListData<'_>,
     problem: &Problem<'_>,
-    head: &Markup,
+    head: &Html,
     controls: &Controls,
-    lines: &Markup,
+    lines: &Html,
     is_open: bool,
-) -> Markup {
+) -> Html {
     html! {
         li.row data-key=(problem.id(data.cx.view)) data-alerts=(problem.version(data.cx.view)) {
             (controls.checkbox)
@@ -695,8 +696,8 @@ fn row(
 
 /// The elements that act on the alerts of a row.
 struct Controls {
-    checkbox: Markup,
-    buttons: Markup,
+    checkbox: Html,
+    buttons: Html,
 }
 
 fn controls(
@@ -767,7 +768,7 @@ fn summary(
     to: &[ReceiverStatus],
     shared: &Labels,
     subject: &str,
-) -> Markup {
+) -> Html {
     let cx = data.cx;
     let text_of = |id: &AlertId| Some(headline(&cx.view.alerts.get(id.0)?.alert.annotations)?.1);
     let text = text_of(&problem.lead);
@@ -808,7 +809,7 @@ fn summary(
 }
 
 /// Shows how many alerts of a row are suppressed. It names a cause only if they all have it.
-fn suppression(cx: Context<'_>, problem: &Problem<'_>) -> Markup {
+fn suppression(cx: Context<'_>, problem: &Problem<'_>) -> Html {
     let ((silenced, inhibited), total) = (problem.suppressed, problem.alerts.len());
     let (entries, mut scratch) = (cx.entries(&problem.alerts), Scratch::default());
     let examined = entries.iter().take(PAGE_ALERTS_MAX);
@@ -845,7 +846,7 @@ fn suppression(cx: Context<'_>, problem: &Problem<'_>) -> Markup {
     }
 }
 
-fn age(cx: Context<'_>, since: Timestamp) -> Markup {
+fn age(cx: Context<'_>, since: Timestamp) -> Html {
     html! { span.age { b { (cx.age(since)) } (cx.brief_time(since)) } }
 }
 
@@ -855,7 +856,7 @@ fn lines(
     problem: &Problem<'_>,
     ids: &[AlertId],
     shared: &Labels,
-) -> Vec<Markup> {
+) -> Vec<Html> {
     let (entries, is_alone) = (data.cx.entries(ids), problem.alerts.len() == 1);
     let labels = Vec::from_iter(entries.iter().map(|it| &it.alert.labels));
     let omitted =
@@ -867,7 +868,7 @@ fn lines(
 }
 
 /// Shows one alert, with its severity if its row `is_mixed`.
-fn line(cx: Context<'_>, entry: &Entry, subject: String, is_mixed: bool) -> Markup {
+fn line(cx: Context<'_>, entry: &Entry, subject: String, is_mixed: bool) -> Html {
     let alert = &entry.alert;
     let subject = if subject.is_empty() { subjects::name_of(&alert.labels) } else { subject };
     let print = entry.fingerprint.to_string();
@@ -891,7 +892,7 @@ fn line(cx: Context<'_>, entry: &Entry, subject: String, is_mixed: bool) -> Mark
 }
 
 /// Renders the empty state, with links to the tabs that have alerts.
-fn empty_state(data: &ListData<'_>, tabs: [usize; 5]) -> Markup {
+fn empty_state(data: &ListData<'_>, tabs: [usize; 5]) -> Html {
     let ListData { cx, choice, filters, words, .. } = data;
     let is_searched = !filters.shown.is_empty() || !words.is_empty() || !choice.receiver.is_empty();
     let is_new = cx.view.alerts.is_empty() && !is_searched;

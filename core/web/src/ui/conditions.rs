@@ -10,7 +10,7 @@ use campana_base::json::Json;
 use campana_integrations::data::quote_meta;
 use campana_labels::{Matcher, Op, regex::RegexError};
 use campana_model::silence::Silence;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -96,7 +96,7 @@ pub(super) fn in_words(silence: &Silence) -> String {
 }
 
 /// Shows the matchers of a silence, each as a link to the silences that share it.
-pub(super) fn chips(cx: Context<'_>, silence: &Silence) -> Markup {
+pub(super) fn chips(cx: Context<'_>, silence: &Silence) -> Html {
     html! {
         @for (i, set) in silence.matcher_sets.iter().enumerate() {
             @if i > 0 { p.soft { "or" } }
@@ -115,7 +115,7 @@ pub(super) fn chips(cx: Context<'_>, silence: &Silence) -> Markup {
 }
 
 /// Shows a matcher in words.
-pub(super) fn chip_content(matcher: &Matcher) -> Markup {
+pub(super) fn chip_content(matcher: &Matcher) -> Html {
     let (operator, value) = to_words(matcher);
     let value = if operator == "one of" { value.replace('|', " or ") } else { value };
     html! {

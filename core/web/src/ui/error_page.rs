@@ -4,7 +4,7 @@
 use alloc::{format, string::String};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use maud::{DOCTYPE, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use sha2::{Digest as _, Sha256};
 
 use super::rendered::Rendered;
@@ -41,7 +41,7 @@ pub(crate) fn render(prefix: &str, status: u16, reason: &str) -> Rendered {
                 meta name="color-scheme" content="light dark";
                 title { (title) " · campana" }
                 link rel="icon" href="data:,";
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 nav aria-label="Main navigation" {

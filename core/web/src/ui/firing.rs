@@ -9,7 +9,7 @@ use campana_storage::history::{
     Episode, HistoryFilter, RecordedHistory, StoredHistory, detail::HISTORY_WAIT,
 };
 use campana_template::subject_of;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     alert_parts::{self, episode_link, read_error_list, title_of},
@@ -163,7 +163,7 @@ impl Firing<'_> {
         })
     }
 
-    fn render(&self, fingerprint: &str) -> Markup {
+    fn render(&self, fingerprint: &str) -> Html {
         let Self { cx, history, labels, annotations, .. } = self;
         let (cx, start) = (*cx, self.start());
         let (title, steps) = (title_of(labels, annotations), self.steps(&|at| cx.clock(at)));

@@ -12,7 +12,7 @@ use campana_config::access::Permission;
 use campana_labels::{Labels, Matcher, quote::quote};
 use campana_model::{alert::Entry, page_label::is_page, silence::State};
 use campana_snapshot::{FILTERS_MAX, selects};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     access,
@@ -316,13 +316,13 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
 }
 
 /// Renders the fragments that are updated whenever the matchers change.
-pub(super) fn preview(cx: Context<'_>, prefill: &Prefill) -> Markup {
+pub(super) fn preview(cx: Context<'_>, prefill: &Prefill) -> Html {
     let sets = Sets::new(cx, prefill);
     html! { section #must { (matcher_fields(&sets)) } div #hits { (affected(cx, &sets)) } }
 }
 
 /// Shows the `campanactl` commands that create the silence, for browsers without JavaScript.
-fn cli_fallback(sets: &Sets) -> Markup {
+fn cli_fallback(sets: &Sets) -> Html {
     let quoted = |matcher: &Matcher| format!("'{}'", matcher.to_string().replace('\'', "'\\''"));
     html! {
         button type="submit" name="show" value="" { "Preview affected alerts" }
@@ -339,7 +339,7 @@ fn cli_fallback(sets: &Sets) -> Markup {
     }
 }
 
-fn matcher_fields(sets: &Sets) -> Markup {
+fn matcher_fields(sets: &Sets) -> Html {
     html! {
         @for (place, set) in sets.sets.iter().enumerate() {
             fieldset.field {
@@ -378,7 +378,7 @@ fn matcher_fields(sets: &Sets) -> Markup {
     }
 }
 
-fn condition(matcher: &Matcher, place: &str) -> Markup {
+fn condition(matcher: &Matcher, place: &str) -> Html {
     let (operator, value) = conditions::to_words(matcher);
     let name = matcher.name();
     html! {
@@ -405,7 +405,7 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
     }
 }
 
-fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
+fn affected(cx: Context<'_>, sets: &Sets) -> Html {
     let affected = sets.affected(cx);
     let is_empty = sets.sets.iter().all(Vec::is_empty);
     let first = sets.sets.iter().find(|set| !set.is_empty());
@@ -441,7 +441,7 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
 }
 
 /// Shows the alerts that a silence mutes.
-pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], state: State) -> Markup {
+pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], state: State) -> Html {
     html! {
         section.card aria-labelledby="hit" {
             (impact(cx, affected, state))
@@ -451,7 +451,7 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], state: State) -> Markup
 }
 
 /// Shows the number of alerts that a silence mutes, and the warnings about them.
-fn impact(cx: Context<'_>, affected: &[&Entry], state: State) -> Markup {
+fn impact(cx: Context<'_>, affected: &[&Entry], state: State) -> Html {
     let is_now = state != State::Expired;
     let unacked = affected.iter().filter(|entry| {
         severity_of(&entry.alert.labels) == "critical"

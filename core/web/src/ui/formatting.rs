@@ -14,7 +14,7 @@ use campana_base::time::{
     rfc3339::utc_millis,
 };
 use campana_labels::{Labels, Matcher, Op};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::Context;
 
@@ -76,12 +76,12 @@ impl Context<'_> {
 
     /// Renders a time with the exact UTC time as its tooltip. The script converts it to the user's
     /// chosen time zone.
-    pub(super) fn time(self, at: Timestamp) -> Markup {
+    pub(super) fn time(self, at: Timestamp) -> Html {
         html! { time datetime=(utc_millis(at)) title=(exact(at)) { (self.clock(at)) } }
     }
 
     /// Renders a period, with both days if they differ.
-    pub(super) fn period(self, from: Timestamp, until: Timestamp) -> Markup {
+    pub(super) fn period(self, from: Timestamp, until: Timestamp) -> Html {
         html! {
             (self.today_beside(from, until)) (self.time(from)) " to "
             (self.today_beside(until, from)) (self.time(until))
@@ -102,7 +102,7 @@ impl Context<'_> {
     }
 
     /// A compact form of [`time`](Self::time) that shows only the date beyond six days.
-    pub(super) fn brief_time(self, at: Timestamp) -> Markup {
+    pub(super) fn brief_time(self, at: Timestamp) -> Html {
         html! {
             time datetime=(utc_millis(at)) title=(exact(at)) data-brief { (self.brief_clock(at)) }
         }
@@ -168,7 +168,7 @@ pub(super) fn long(span: Duration) -> String {
 }
 
 /// Renders text in which `http` and `https` URLs become links.
-pub(super) fn linked(text: &str) -> Markup {
+pub(super) fn linked(text: &str) -> Html {
     html! {
         @for (i, line) in text.split('\n').enumerate() {
             @if i > 0 { br; }
@@ -181,7 +181,7 @@ pub(super) fn linked(text: &str) -> Markup {
 }
 
 /// Renders a link to an external site.
-pub(super) fn external_link(to: &str, text: &Markup, class: &str) -> Markup {
+pub(super) fn external_link(to: &str, text: &Html, class: &str) -> Html {
     let class = (!class.is_empty()).then_some(class);
     html! {
         a class=[class] href=(to) rel="noopener noreferrer nofollow" target="_blank" { (text) }

@@ -14,7 +14,7 @@ use campana_model::{
         hand_page::{PageEnd, PageEndCause},
     },
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::{About, Context, link},
@@ -58,21 +58,21 @@ pub(super) fn newest_first<'a>(pages: impl Iterator<Item = &'a HandPage>) -> Vec
 }
 
 /// Renders the link to the form that pages a team, for a user who may.
-pub(super) fn create_link(cx: Context<'_>) -> Markup {
+pub(super) fn create_link(cx: Context<'_>) -> Html {
     html! { @if cx.may(Permission::Page) {
         a.btn.end href=(link_to(cx.about, None)) { "Page a team" }
     } }
 }
 
 /// Renders the link to the form that resolves a page, for a user who may.
-pub(super) fn resolve_link(cx: Context<'_>, page: &HandPage) -> Markup {
+pub(super) fn resolve_link(cx: Context<'_>, page: &HandPage) -> Html {
     html! { @if page.is_open() && cx.may_resolve(page) {
         a.btn href=(link_to(cx.about, Some(&page.id))) { "Resolve…" }
     } }
 }
 
 /// Renders the line of a row that has the page of its `lead` alert, and the pages for its alerts.
-pub(super) fn row_line(cx: Context<'_>, lead: Option<&Entry>, for_alerts: &[&HandPage]) -> Markup {
+pub(super) fn row_line(cx: Context<'_>, lead: Option<&Entry>, for_alerts: &[&HandPage]) -> Html {
     let own = lead.and_then(|entry| of_alert(cx, entry));
     html! { @if own.is_some() || !for_alerts.is_empty() {
         span.call.paged {
@@ -95,7 +95,7 @@ pub(super) fn row_line(cx: Context<'_>, lead: Option<&Entry>, for_alerts: &[&Han
 }
 
 /// Says who has made a page, and how it has ended. The text of one without copies is its headline.
-pub(super) fn description(cx: Context<'_>, page: &HandPage) -> Markup {
+pub(super) fn description(cx: Context<'_>, page: &HandPage) -> Html {
     html! { p.text #by-hand {
         b { "Page by hand" } " " (parties(page)) ", at " (cx.time(page.created_at))
         @if page.has_copies() { (quotation(page)) } @else { "." }
@@ -109,7 +109,7 @@ pub(super) fn description(cx: Context<'_>, page: &HandPage) -> Markup {
 }
 
 /// Renders a card for each of some open pages, with a link to it.
-pub(super) fn cards(cx: Context<'_>, pages: &[&HandPage]) -> Markup {
+pub(super) fn cards(cx: Context<'_>, pages: &[&HandPage]) -> Html {
     html! {
         @for page in pages.iter().take(LISTED_MAX) {
             p.card.paged { span {
@@ -136,12 +136,12 @@ pub(super) fn still_open(cx: Context<'_>, pages: &[&HandPage]) -> Option<String>
     }
 }
 
-fn parties(page: &HandPage) -> Markup {
+fn parties(page: &HandPage) -> Html {
     html! { "from " bdi { (short(&page.created_by, 40)) } " to " bdi { (short(&page.receiver, 60)) } }
 }
 
 /// Ends a sentence, with the text of a page if it has one.
-fn quotation(page: &HandPage) -> Markup {
+fn quotation(page: &HandPage) -> Html {
     html! { @if page.text.is_empty() { "." } @else {
         ": “" bdi { (linked(&excerpt(&page.text, ANNOTATION_TEXT_MAX))) } "”"
     } }
@@ -151,7 +151,7 @@ fn state(cx: Context<'_>, page: &HandPage) -> &'static str {
     if cx.view.records.is_unanswered(page, cx.now) { "unanswered" } else { "answered" }
 }
 
-fn ending(cx: Context<'_>, end: &PageEnd) -> Markup {
+fn ending(cx: Context<'_>, end: &PageEnd) -> Html {
     html! {
         "Resolved at " (cx.time(end.at))
         @match &end.cause {

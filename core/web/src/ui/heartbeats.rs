@@ -6,7 +6,7 @@ use campana_base::{time::Timestamp, url::escape_query};
 use campana_config::access::Permission;
 use campana_labels::Labels;
 use campana_model::on_call::{HeartbeatStatus, Period};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -21,7 +21,7 @@ pub(super) const ANCHOR: &str = "#heartbeats";
 const PAGE_HEARTBEATS_MAX: usize = 200;
 
 /// Lists the heartbeats, the missing ones first. Without any, there is no section.
-pub(super) fn section(cx: Context<'_>) -> Markup {
+pub(super) fn section(cx: Context<'_>) -> Html {
     let mut all: Vec<&HeartbeatStatus> = cx.view.heartbeats().iter().collect();
     all.sort_by_key(|status| status.firing_alerts() == 0);
     html! { @if !all.is_empty() {
@@ -45,7 +45,7 @@ pub(super) fn section(cx: Context<'_>) -> Markup {
     } }
 }
 
-fn row(cx: Context<'_>, status: &HeartbeatStatus) -> Markup {
+fn row(cx: Context<'_>, status: &HeartbeatStatus) -> Html {
     let heartbeat = &status.heartbeat;
     let senders = &status.failed_senders;
     // A failure that has named no sender can only be cleared together with the others.
@@ -112,7 +112,7 @@ fn clear_form(
     status: &HeartbeatStatus,
     sender: &Labels,
     alerts: &[&Labels],
-) -> Markup {
+) -> Html {
     let name = &status.heartbeat.name;
     let encode = |(label, value)| format!("{}={}", escape_query(label), escape_query(value));
     let query = Vec::from_iter(sender.iter().map(encode)).join("&");
@@ -138,7 +138,7 @@ fn clear_form(
 }
 
 /// Links to an alert that fires.
-fn firing(cx: Context<'_>, labels: &Labels, state: &str, since: Timestamp) -> Markup {
+fn firing(cx: Context<'_>, labels: &Labels, state: &str, since: Timestamp) -> Html {
     let alert = format!("/alerts/{}", labels.fingerprint());
     html! { a.to.bad href=(cx.link(&alert, &[])) { (icon("bad")) (state) " for " (cx.age(since)) } }
 }

@@ -14,7 +14,7 @@ use campana_labels::Labels;
 use campana_snapshot::noise::{Clock, needed_since};
 use campana_storage::history::{HistoryFilter, RecordedHistory, StoredHistory};
 use campana_template::LinkStamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use self::{chart::SHAPES, lanes::Selection};
 use super::{
@@ -136,7 +136,7 @@ fn search_pairs<'a>(filters: &'a Filters, words: &'a str) -> Vec<(&'a str, &'a s
 }
 
 /// Shows the refused filters and the unknown names of a search.
-fn filter_problems(cx: Context<'_>, filters: &Filters, history: &RecordedHistory) -> Markup {
+fn filter_problems(cx: Context<'_>, filters: &Filters, history: &RecordedHistory) -> Html {
     let unknown = filters.unknown_names(cx.view, history.label_sets());
     html! { (errors(&filters.errors)) (layout::filter_warnings(&unknown)) }
 }
@@ -245,7 +245,7 @@ fn ranges(
     filters: &Filters,
     words: &str,
     (since, until): (Timestamp, Timestamp),
-) -> Markup {
+) -> Html {
     let own = search_pairs(filters, words);
     let is_own = matches!(choice.range, Range::Own(..));
     let (from, to) = match &choice.range {
@@ -282,7 +282,7 @@ fn ranges(
     }
 }
 
-fn search(cx: Context<'_>, choice: &Choice, filters: &Filters, words: &str) -> Markup {
+fn search(cx: Context<'_>, choice: &Choice, filters: &Filters, words: &str) -> Html {
     let range = choice.range_pairs();
     let without = |at: usize| {
         let rest = filters.shown.iter().enumerate().filter(|(i, _)| *i != at);
@@ -316,7 +316,7 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters, words: &str) -> M
 }
 
 /// Renders the legend. Each receiver links to its own notifications.
-fn key(cx: Context<'_>, query: &[(&str, &str)], receivers: &[String]) -> Markup {
+fn key(cx: Context<'_>, query: &[(&str, &str)], receivers: &[String]) -> Html {
     let only = |receiver: &str| cx.link("/history", &[query, &[("receiver", receiver)]].concat());
     html! {
         p.key {

@@ -6,7 +6,7 @@ use core::cmp::Reverse;
 use campana_base::url::{COMPONENT, escape};
 use campana_labels::{Matcher, Mode, Op};
 use campana_model::alert::Entry;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     filter::{Filters, filter_text},
@@ -46,7 +46,7 @@ impl LabelLinks<'_> {
     }
 
     /// Renders `content` as the link for a label, or as plain text if there is no link.
-    pub(super) fn show(&self, name: &str, value: &str, content: &Markup) -> Markup {
+    pub(super) fn show(&self, name: &str, value: &str, content: &Html) -> Html {
         html! { @match self.to(name, value) {
             Some(link) => a href=(link) { (content) },
             None => span { (content) },
@@ -63,7 +63,7 @@ impl LabelLinks<'_> {
     }
 
     /// Renders the labels of the alerts that an expanded row lists, the most frequent first.
-    pub(super) fn of_row(&self, alerts: &[&Entry]) -> Markup {
+    pub(super) fn of_row(&self, alerts: &[&Entry]) -> Html {
         // For each label, the number of alerts and the position of the first.
         let mut counts = BTreeMap::new();
         for (position, entry) in alerts.iter().enumerate() {

@@ -8,7 +8,7 @@ use alloc::{
 
 use campana_base::{abbreviate::abbreviate, time::rfc3339::utc_millis};
 use campana_config::access::Permission;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::{access, context::Context, formatting::grouped, submission};
 
@@ -77,18 +77,20 @@ const ICONS: &str = concat!(
 );
 
 /// Renders a decorative icon, which is hidden from screen readers.
-pub(super) fn icon(name: &str) -> Markup {
+pub(super) fn icon(name: &str) -> Html {
     // Icon names are constants, so they need no escaping.
-    PreEscaped(format!("<svg class=\"i\" aria-hidden=\"true\"><use href=\"#{name}\"/></svg>"))
+    Html::from_already_escaped(format!(
+        "<svg class=\"i\" aria-hidden=\"true\"><use href=\"#{name}\"/></svg>"
+    ))
 }
 
 /// Renders an icon with an accessible label.
-pub(super) fn labelled_icon(name: &str, meaning: &str) -> Markup {
+pub(super) fn labelled_icon(name: &str, meaning: &str) -> Html {
     html! { svg.i role="img" aria-label=(meaning) { use href=(format!("#{name}")) {} } }
 }
 
 /// Renders the icon of a severity, which differs in both shape and colour.
-pub(super) fn severity_icon(class: &str) -> Markup {
+pub(super) fn severity_icon(class: &str) -> Html {
     let meaning = if class == "other" { "no severity" } else { class };
     html! {
         svg class=(format!("i sev {class}")) role="img" aria-label=(meaning) {
@@ -98,7 +100,7 @@ pub(super) fn severity_icon(class: &str) -> Markup {
 }
 
 /// Wraps the main content in the page layout.
-pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
+pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Html) -> Html {
     let tabs = [
         (Tab::Alerts, "/", "Alerts", "ring"),
         (Tab::Silences, "/silences", "Silences", "hush"),
@@ -138,7 +140,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
             }
             body {
                 a.skip href=(head.skip.0) { (head.skip.1) }
-                (PreEscaped(ICONS))
+                (Html::from_already_escaped_const(ICONS))
                 header.top {
                     div {
                         a.brand href=(cx.link("/", &[])) {
@@ -167,7 +169,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
     }
 }
 
-fn footer(cx: Context<'_>) -> Markup {
+fn footer(cx: Context<'_>) -> Html {
     let zone = match cx.offset {
         0 => "Times in UTC".to_owned(),
         offset => {
@@ -206,7 +208,7 @@ pub(super) fn favicon(count: &str) -> String {
 }
 
 /// Shows the invalid and the refused filters with their errors.
-pub(super) fn errors(errors: &[(String, String)]) -> Markup {
+pub(super) fn errors(errors: &[(String, String)]) -> Html {
     html! {
         @for (text, why) in errors {
             p.error role="alert" {
@@ -218,18 +220,18 @@ pub(super) fn errors(errors: &[(String, String)]) -> Markup {
 }
 
 /// Shows the warnings about the filters of a search.
-pub(super) fn filter_warnings(warnings: &[String]) -> Markup {
+pub(super) fn filter_warnings(warnings: &[String]) -> Html {
     html! { @for text in warnings { p.error role="alert" { bdi { (text) } } } }
 }
 
 /// Renders hidden inputs that preserve query parameters in a form.
-pub(super) fn keep(pairs: &[(&str, &str)]) -> Markup {
+pub(super) fn keep(pairs: &[(&str, &str)]) -> Html {
     html! { @for (name, value) in pairs { input type="hidden" name=(name) value=(value); } }
 }
 
 /// Makes Enter in a field do nothing, in a form whose buttons are a choice. It must come first,
 /// because Enter presses the first submit button.
-pub(super) fn no_default_button() -> Markup {
+pub(super) fn no_default_button() -> Html {
     html! {
         button type="submit" disabled hidden {}
         // From a checkbox or a date field, Chromium skips a disabled button. This one does nothing
@@ -239,7 +241,7 @@ pub(super) fn no_default_button() -> Markup {
 }
 
 /// Shows the number of items omitted from a truncated list.
-pub(super) fn and_more(count: usize, what: &str) -> Markup {
+pub(super) fn and_more(count: usize, what: &str) -> Html {
     html! {
         @if count > 0 {
             p.soft.more {

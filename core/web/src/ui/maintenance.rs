@@ -5,12 +5,12 @@ use alloc::{format, sync::Arc, vec::Vec};
 use campana_base::time::Timestamp;
 use campana_model::{on_call::MaintenanceWindow, silence::State};
 use campana_snapshot::Muting;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{conditions::chip_content, context::Context, formatting::short, layout::icon};
 
 /// Lists the windows that `is_shown` accepts. Without any, there is no section.
-pub(super) fn section(cx: Context<'_>, is_shown: impl Fn(&MaintenanceWindow) -> bool) -> Markup {
+pub(super) fn section(cx: Context<'_>, is_shown: impl Fn(&MaintenanceWindow) -> bool) -> Html {
     let all = cx.view.config.extensions().maintenance_windows.iter();
     let mut shown: Vec<_> = all.filter(|it| is_shown(it)).collect();
     shown.sort_by_cached_key(|it| it.state(&cx.view.config.intervals, cx.now));
@@ -27,7 +27,7 @@ pub(super) fn section(cx: Context<'_>, is_shown: impl Fn(&MaintenanceWindow) -> 
     } }
 }
 
-fn row(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
+fn row(cx: Context<'_>, window: &MaintenanceWindow) -> Html {
     let intervals = &cx.view.config.intervals;
     html! { tr id=(format!("window-{}", window.name)) {
         th scope="row" {
@@ -60,7 +60,7 @@ pub(super) fn muting<'a>(cx: Context<'a>, muting: &Muting) -> Option<&'a Arc<Mai
 }
 
 /// Names an active window in a row of the alert list.
-pub(super) fn brief(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
+pub(super) fn brief(cx: Context<'_>, window: &MaintenanceWindow) -> Html {
     html! {
         span.to title=(short(&window.comment, 200)) {
             (icon("hush")) "window " bdi { (short(&window.name, 40)) }
@@ -70,7 +70,7 @@ pub(super) fn brief(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
 }
 
 /// Says that an active window mutes an alert, without the end of the sentence.
-pub(super) fn clause(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
+pub(super) fn clause(cx: Context<'_>, window: &MaintenanceWindow) -> Html {
     let link = format!("{}#window-{}", cx.link("/silences", &[]), window.name);
     html! {
         "Muted by the maintenance window " a href=(link) { bdi { (window.name) } } " "
@@ -78,7 +78,7 @@ pub(super) fn clause(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
     }
 }
 
-fn until(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
+fn until(cx: Context<'_>, window: &MaintenanceWindow) -> Html {
     if !window.is_active(&cx.view.config.intervals, cx.now) {
         return html! { "for a grace period" };
     }

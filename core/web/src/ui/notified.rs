@@ -11,7 +11,7 @@ use campana_model::{
     on_call::Duty,
 };
 use campana_snapshot::Scratch;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -284,7 +284,7 @@ impl ReceiverStatus {
     }
 
     /// Renders the receiver with an icon for its status.
-    pub(super) fn show(&self, cx: Context<'_>) -> Markup {
+    pub(super) fn show(&self, cx: Context<'_>) -> Html {
         let name = short(self.name(), 60);
         let (class, icon, meaning, more) = match &self.status {
             DeliveryStatus::Failing(since) => {
@@ -318,7 +318,7 @@ impl ReceiverStatus {
 }
 
 /// Renders up to two receivers. Failing ones come first.
-pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Markup {
+pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Html {
     let room = if all.len() > 2 { 1 } else { 2 };
     let rest = all.len().saturating_sub(room);
     html! {

@@ -6,7 +6,7 @@ use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
 use campana_base::id::AlertId;
 use campana_config::access::Permission;
 use campana_model::{alert::Entry, on_call::Acknowledgement};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -45,12 +45,7 @@ impl<'a> Acknowledged<'a> {
     }
 
     /// Renders the line of a row that says who has its alerts, and who is notified next.
-    pub(super) fn line(
-        &self,
-        cx: Context<'_>,
-        holder: Option<Markup>,
-        next: Option<Markup>,
-    ) -> Markup {
+    pub(super) fn line(&self, cx: Context<'_>, holder: Option<Html>, next: Option<Html>) -> Html {
         html! {
             @if self.first.is_some() || holder.is_some() || next.is_some() {
                 span.call {
@@ -81,7 +76,7 @@ impl<'a> Acknowledged<'a> {
         alerts: &[&Entry],
         link: &str,
         is_main: bool,
-    ) -> Markup {
+    ) -> Html {
         if !cx.may_act_on(Permission::Acknowledge, alerts) {
             return html! {};
         }
@@ -152,7 +147,7 @@ pub(super) fn parts_to_end<'a>(
 }
 
 /// Says who acknowledged, and until when.
-pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Markup {
+pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Html {
     html! {
         "Acknowledged by " bdi { (short(&it.created_by, 60)) } " at " (cx.time(it.starts_at))
         ", until " (cx.time(it.ends_at)) "."
@@ -160,7 +155,7 @@ pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Markup {
 }
 
 /// Names whom some alerts page next, and when.
-pub(super) fn next_page(cx: Context<'_>, alerts: &[AlertId]) -> Option<Markup> {
+pub(super) fn next_page(cx: Context<'_>, alerts: &[AlertId]) -> Option<Html> {
     let steps = cx.prediction.next_steps(alerts);
     let at = steps.first()?.due_at;
     let who = people::of_steps(cx, &steps);
@@ -174,7 +169,7 @@ pub(super) fn paged_on_release(cx: Context<'_>, alerts: &[AlertId]) -> Option<St
 }
 
 /// Renders the label of a button that ends the acknowledgements of some alerts.
-pub(super) fn release_label(cx: Context<'_>, alerts: &[AlertId]) -> Markup {
+pub(super) fn release_label(cx: Context<'_>, alerts: &[AlertId]) -> Html {
     html! { span {
         "Unacknowledge"
         @if let Some(who) = paged_on_release(cx, alerts) { " and page " bdi { (who) } }

@@ -12,7 +12,7 @@ use core::{
 use campana_base::{hash::xxh64, map::Map};
 use campana_labels::PairsIter;
 use campana_model::alert::Entry;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{formatting::grouped, label_links::LabelLinks};
 
@@ -72,7 +72,7 @@ impl Count<'_> {
 }
 
 /// Renders the overview of some distinct alerts; nothing if no label tells them apart in groups.
-pub(super) fn show(alerts: &[&Entry], links: &LabelLinks<'_>) -> Markup {
+pub(super) fn show(alerts: &[&Entry], links: &LabelLinks<'_>) -> Html {
     let (names, values) = count(alerts);
     let line = |title: &str, counts: &[Count<'_>], has_names: bool| {
         html! { @if !counts.is_empty() {

@@ -2,7 +2,7 @@
 
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Maximum alerts of one group on one page, about 400 bytes each. The rest is paginated with the
 /// same page size.
@@ -45,7 +45,7 @@ impl Part {
     }
 
     /// Renders the links to the previous and next page of the list at `base`.
-    pub(super) fn nav(self, base: &str) -> Markup {
+    pub(super) fn nav(self, base: &str) -> Html {
         let sign = if base.contains('?') { '&' } else { '?' };
         let to = |page: usize| format!("{base}{sign}page={page}");
         html! {

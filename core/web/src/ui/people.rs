@@ -12,7 +12,7 @@ use campana_model::{
     alert::{Entry, firing},
     on_call::{DueStep, Duty},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -146,7 +146,7 @@ fn reached(cx: Context<'_>, id: AlertId, entry: &Entry) -> Option<DueStep> {
 }
 
 /// As [`holder`], for a page that does not have the statuses. They cost a pass over all groups.
-pub(super) fn find_holder(cx: Context<'_>, alerts: &[AlertId]) -> Option<Markup> {
+pub(super) fn find_holder(cx: Context<'_>, alerts: &[AlertId]) -> Option<Html> {
     if !cx.view.schedule(cx.now).has_steps() {
         return None;
     }
@@ -159,7 +159,7 @@ pub(super) fn holder(
     cx: Context<'_>,
     alerts: impl Iterator<Item = AlertId>,
     receivers: &[ReceiverStatus],
-) -> Option<Markup> {
+) -> Option<Html> {
     if !cx.view.schedule(cx.now).has_steps() {
         return None;
     }

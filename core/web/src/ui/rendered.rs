@@ -14,7 +14,7 @@ pub struct Rendered {
 }
 
 impl Rendered {
-    pub(super) fn html(status: u16, body: maud::Markup) -> Self {
+    pub(super) fn html(status: u16, body: maud::Html) -> Self {
         Self { status, content_type: "text/html; charset=utf-8", body: body.into_string() }
     }
 }

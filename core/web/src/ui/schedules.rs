@@ -7,7 +7,7 @@ mod remarks;
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub(crate) use self::outcome::OverrideOutcome;
 
@@ -102,7 +102,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
 }
 
 /// Shows who is on call in each schedule.
-fn overview(cx: Context<'_>, schedules: &[&OnCallSchedule]) -> Markup {
+fn overview(cx: Context<'_>, schedules: &[&OnCallSchedule]) -> Html {
     let roster = cx.view.roster();
     html! {
         section.card.flat #now aria-labelledby="nh" {
@@ -136,7 +136,7 @@ fn overview(cx: Context<'_>, schedules: &[&OnCallSchedule]) -> Markup {
     }
 }
 
-fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
+fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Html {
     let (roster, name) = (cx.view.roster(), &*schedule.name);
     let (on_call, next) = (roster.on_call(schedule, cx.now), roster.next(schedule, cx.now));
     let shifts = roster.timeline(schedule, cx.now);
@@ -164,7 +164,7 @@ fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
     }
 }
 
-fn who(schedule: &OnCallSchedule, person: Option<&Arc<str>>) -> Markup {
+fn who(schedule: &OnCallSchedule, person: Option<&Arc<str>>) -> Html {
     html! { @match person {
         Some(name) => bdi { (name) },
         None => { bdi { (schedule.fallback) } " (fallback)" },
@@ -172,7 +172,7 @@ fn who(schedule: &OnCallSchedule, person: Option<&Arc<str>>) -> Markup {
 }
 
 /// Draws one lane per person. Screen readers get the same facts from the list.
-fn chart(cx: Context<'_>, schedule: &OnCallSchedule, shifts: &[Shift]) -> Markup {
+fn chart(cx: Context<'_>, schedule: &OnCallSchedule, shifts: &[Shift]) -> Html {
     let percent = |at: Timestamp| at.since(cx.now).div_duration_f64(TIMELINE).min(1.0) * 100.0;
     let mut people = Vec::new();
     for person in shifts.iter().map(|it| it.person.as_ref()) {
@@ -202,7 +202,7 @@ fn chart(cx: Context<'_>, schedule: &OnCallSchedule, shifts: &[Shift]) -> Markup
     }
 }
 
-fn row(cx: Context<'_>, schedule: &OnCallSchedule, shift: &Shift) -> Markup {
+fn row(cx: Context<'_>, schedule: &OnCallSchedule, shift: &Shift) -> Html {
     let [start, end] = [shift.starts_at, shift.ends_at].map(exact);
     let query = [("schedule", &*schedule.name), ("start", &*start), ("end", &*end)];
     html! { li {
@@ -219,7 +219,7 @@ fn row(cx: Context<'_>, schedule: &OnCallSchedule, shift: &Shift) -> Markup {
 }
 
 /// Lists the overrides that have not ended, including those that a newer one hides.
-fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
+fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Html {
     let mut all = Vec::from_iter(cx.view.overrides().iter());
     all.retain(|it| cx.now < it.ends_at && schedule.is_none_or(|name| *it.schedule == *name));
     all.sort_by_key(|it| it.starts_at);
@@ -243,7 +243,7 @@ fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
     } }
 }
 
-fn period(cx: Context<'_>, start: Timestamp, end: Timestamp) -> Markup {
+fn period(cx: Context<'_>, start: Timestamp, end: Timestamp) -> Html {
     html! {
         @if start <= cx.now { "Now" } @else { (cx.today_beside(start, end)) (cx.time(start)) }
         " until " (cx.time(end))

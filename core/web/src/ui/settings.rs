@@ -1,6 +1,6 @@
 //! The user's settings, which are stored in the browser, and the keyboard shortcuts.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     access,
@@ -41,7 +41,7 @@ const KEYS: [(&str, &str); 15] = [
 ];
 
 /// Renders the page.
-pub(super) fn page(cx: Context<'_>) -> Markup {
+pub(super) fn page(cx: Context<'_>) -> Html {
     let main = html! {
         h1 { "Settings" }
         p { "Settings are stored in this browser only." }

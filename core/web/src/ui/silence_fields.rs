@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use campana_base::{json::Json, time::rfc3339::utc_millis};
 use campana_model::silence::{Silence, State};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{context::Context, formatting::datetime_local};
 
@@ -43,7 +43,7 @@ impl Texts {
         }
     }
 
-    pub(super) fn fields(&self, user: Option<&str>) -> Markup {
+    pub(super) fn fields(&self, user: Option<&str>) -> Html {
         html! {
             section.card {
                 div.field {
@@ -91,7 +91,7 @@ pub(super) fn annotation_lines(silence: &Silence) -> String {
 }
 
 /// Renders the times of a new silence, or of the `edited` one. Only the script reads them.
-pub(super) fn times(cx: Context<'_>, edited: Option<&Silence>) -> Markup {
+pub(super) fn times(cx: Context<'_>, edited: Option<&Silence>) -> Html {
     let chosen = if edited.is_some() { "own" } else { "2h" };
     let period = edited.map(|silence| (silence.starts_at, silence.ends_at));
     let (starts, ends) = period.unwrap_or((cx.now, cx.now + DURATION));

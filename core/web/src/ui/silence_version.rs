@@ -4,7 +4,7 @@ use alloc::{format, string::String};
 
 use campana_base::{json::Json, time::rfc3339::utc_millis};
 use campana_model::silence::{Silence, State};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{conditions, context::Context, formatting::short};
 
@@ -26,7 +26,7 @@ pub(super) fn as_json(silence: &Silence) -> String {
 
 /// Links to the silences that apply instead of an expired one: those with its matchers, and the one
 /// that started in the instant in which an edit ended it.
-pub(super) fn successors(cx: Context<'_>, expired: &Silence) -> Markup {
+pub(super) fn successors(cx: Context<'_>, expired: &Silence) -> Html {
     let was_ended_by_hand = expired.updated_at >= expired.ends_at;
     let found = cx.view.silences.iter().filter(|other| {
         other.state(cx.now) != State::Expired

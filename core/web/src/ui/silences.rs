@@ -11,7 +11,7 @@ use campana_model::{
     silence::{Silence, State, States},
 };
 use campana_snapshot::View;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     conditions,
@@ -113,7 +113,7 @@ fn hits(cx: Context<'_>, silences: &[&Arc<Silence>]) -> Vec<usize> {
 }
 
 /// Renders the silence list.
-pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
+pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Html {
     let mut filters = Filters::for_silences(cx.about.mode, &choice.filters);
     filters.errors.extend(choice.unknown_state.iter().map(|it| {
         (format!("state={it}"), "the states of silences are active, pending and expired".into())
@@ -213,7 +213,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
     layout::frame(cx, head, &main)
 }
 
-fn search(cx: Context<'_>, choice: &Choice, filters: &Filters) -> Markup {
+fn search(cx: Context<'_>, choice: &Choice, filters: &Filters) -> Html {
     let state = [("state", choice.state.as_str())];
     let state = if choice.state == State::Active { &[][..] } else { &state[..] };
     let without = |at: usize| {
@@ -252,7 +252,7 @@ fn title(silence: &Silence) -> String {
         .map_or_else(|| short(&conditions::in_words(silence), 200), |comment| short(comment, 200))
 }
 
-fn row(cx: Context<'_>, silence: &Silence, hits: Option<usize>) -> Markup {
+fn row(cx: Context<'_>, silence: &Silence, hits: Option<usize>) -> Html {
     let id = &silence.id;
     let state = silence.state(cx.now);
     let title = title(silence);
@@ -295,7 +295,7 @@ fn may_edit(cx: Context<'_>, silence: &Silence) -> bool {
     cx.may(Permission::Silence) && cx.may_change(Permission::Silence, &silence.matcher_sets)
 }
 
-fn quick_actions(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
+fn quick_actions(cx: Context<'_>, silence: &Silence, state: State) -> Html {
     html! {
         @if state == State::Expired {
             a.btn.bare href=(recreate_link(cx, silence)) { "Recreate" }
@@ -319,7 +319,7 @@ fn recreate_link(cx: Context<'_>, silence: &Silence) -> String {
 }
 
 /// Renders the detail page of a silence.
-pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
+pub(super) fn one(cx: Context<'_>, id: &str) -> Html {
     let Some(silence) = cx.view.silences.get(id) else {
         let main = html! {
             h1 { "Silence not found" }

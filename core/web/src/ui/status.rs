@@ -25,7 +25,7 @@ use campana_model::{
 };
 use campana_snapshot::{ClusterView, Scratch};
 use campana_template::subject_of;
-use maud::{Markup, html};
+use maud::{Html, html};
 use thiserror::Error;
 
 use super::{
@@ -51,7 +51,7 @@ const SECTIONS: [(&str, &str); 6] = [
 ];
 
 /// Renders the page. `test_labels` is the label set to test, as typed.
-pub(super) fn page(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
+pub(super) fn page(cx: Context<'_>, test_labels: Option<&str>) -> Html {
     let warnings = warnings::find_all(cx);
     let title = match &warnings[..] {
         [] => "Healthy".to_string(),
@@ -105,7 +105,7 @@ fn healthy_summary(cx: Context<'_>) -> String {
     }
 }
 
-fn members(cx: Context<'_>) -> Markup {
+fn members(cx: Context<'_>) -> Html {
     let Some(cluster) = &cx.view.cluster else {
         return html! {
             section.card #members { h2 { "Cluster members" } p { "Clustering is disabled." } }
@@ -205,7 +205,7 @@ fn labels(cx: Context<'_>, text: &str) -> Result<Labels, LabelError> {
     Ok(Labels::from_pairs(pairs))
 }
 
-fn routing(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
+fn routing(cx: Context<'_>, test_labels: Option<&str>) -> Html {
     let labels = test_labels.map(|text| labels(cx, text));
     // The tester follows a posted alert, which cannot be a page by hand.
     let is_renamed = matches!(&labels, Some(Ok(labels)) if is_page(labels));
@@ -247,7 +247,7 @@ fn routing(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
 }
 
 /// Shows the receivers of a label set, and anything that would mute it.
-fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
+fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Html {
     let mut scratch = Scratch::default();
     let mut silences = Vec::new();
     cx.view.silences.silenced_by(labels, cx.now, &mut Default::default(), &mut silences);
@@ -304,7 +304,7 @@ fn notifies_nobody(cx: Context<'_>, receiver: &str, at: Timestamp) -> bool {
 
 /// Shows whom the receivers of a label set page first, and the steps that follow before a time
 /// interval mutes them.
-fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
+fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Html {
     let routes = routes.iter().map(|id| cx.view.config.tree.route(*id));
     let periods =
         routes.filter_map(|route| Some((&route.receiver, cx.prediction.open_period(route)?)));
@@ -349,7 +349,7 @@ fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     } }
 }
 
-fn tree(cx: Context<'_>, matched: &[RouteId]) -> Markup {
+fn tree(cx: Context<'_>, matched: &[RouteId]) -> Html {
     let count = cx.view.config.tree.iter().len();
     if count > DIAGRAM_ROUTES_MAX {
         return html! {
@@ -375,7 +375,7 @@ fn node(
     id: RouteId,
     counts: &BTreeMap<RouteId, usize>,
     matched: &[RouteId],
-) -> Markup {
+) -> Html {
     let route = cx.view.config.tree.route(id);
     let matchers: Vec<String> = route.matchers.iter().map(|it| it.to_string()).collect();
     let muted = cx.view.intervals_muting(id, cx.now);
@@ -404,7 +404,7 @@ fn node(
     }
 }
 
-fn server(cx: Context<'_>) -> Markup {
+fn server(cx: Context<'_>) -> Html {
     let build = cx.about.build;
     let view = cx.view;
     let since = view.started_at;
@@ -433,7 +433,7 @@ fn server(cx: Context<'_>) -> Markup {
     }
 }
 
-fn storage(cx: Context<'_>) -> Markup {
+fn storage(cx: Context<'_>) -> Html {
     let disk = &cx.view.disk;
     let megabytes = |bytes: u64| match bytes >> 20 {
         0 => format!("{} kB", bytes.div_ceil(1000)),
@@ -463,7 +463,7 @@ fn storage(cx: Context<'_>) -> Markup {
     }
 }
 
-fn configuration(cx: Context<'_>) -> Markup {
+fn configuration(cx: Context<'_>) -> Html {
     let (loaded, extensions) = (cx.view.metrics.reloaded_at(), cx.view.config.extensions());
     let [printed_main, printed_extensions] = cx.view.config.printed_for(cx.actor);
     html! {
@@ -487,7 +487,7 @@ fn configuration(cx: Context<'_>) -> Markup {
 }
 
 /// Renders YAML with syntax highlighting for keys and secrets.
-fn highlighted(yaml: &str) -> Markup {
+fn highlighted(yaml: &str) -> Html {
     html! {
         @for line in yaml.lines() {
             @let indent = line.len() - line.trim_start_matches([' ', '-']).len();

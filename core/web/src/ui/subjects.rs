@@ -8,7 +8,7 @@ use campana_model::{
     page_label::PAGE_LABEL,
 };
 use campana_template::{is_object_label, object_label, subjects_of};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -49,7 +49,7 @@ pub(super) fn common(shared: &Labels, example: &Labels, grouping: &Labels) -> La
 }
 
 /// Lists the most severe of some alerts. `more` returns the end of an alert's first line.
-pub(super) fn list(cx: Context<'_>, alerts: &[&Entry], more: impl Fn(&Entry) -> Markup) -> Markup {
+pub(super) fn list(cx: Context<'_>, alerts: &[&Entry], more: impl Fn(&Entry) -> Html) -> Html {
     let shown = worst(alerts, PREVIEW_ALERTS_MAX);
     let labels = Vec::from_iter(shown.iter().map(|it| &it.alert.labels));
     let all = alerts.iter().map(|it| &it.alert.labels).filter(|_| alerts.len() > 1);

@@ -4,7 +4,7 @@
 use alloc::string::String;
 
 use campana_model::on_call::acknowledgement::ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::{About, Context, RefusedForm, link},
@@ -42,13 +42,13 @@ impl<'a> Context<'a> {
 
 /// Renders the hidden field that tells this page load from others. With it, a form that is sent
 /// again is the same action.
-pub(super) fn id_field(cx: Context<'_>) -> Markup {
+pub(super) fn id_field(cx: Context<'_>) -> Html {
     let (seconds, nanos) = cx.now.parts();
     html! { input type="hidden" name="formId" value={ (seconds) "-" (nanos) }; }
 }
 
 /// Renders the required field with the user's name, which is fixed if they are signed in.
-pub(super) fn author_field(cx: Context<'_>) -> Markup {
+pub(super) fn author_field(cx: Context<'_>) -> Html {
     html! {
         div.field {
             label for="author" { "Your name" }
@@ -60,7 +60,7 @@ pub(super) fn author_field(cx: Context<'_>) -> Markup {
 }
 
 /// Says why the form of this page was refused, if it was.
-pub(super) fn refusal(cx: Context<'_>) -> Markup {
+pub(super) fn refusal(cx: Context<'_>) -> Html {
     html! { @if let Some(refused) = cx.refused_form.filter(|form| form.is_error()) {
         p.card.error #refused data-rejected role="alert" { bdi { (refused.reason) } }
     } }

@@ -19,7 +19,7 @@ use campana_storage::history::{
     SilenceEvent, TimelineEntry, TimelineEvent,
     on_call::{AnyEvent, ESCALATION_REASON, PageEvent},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use self::outages::Outages;
 use super::{
@@ -344,7 +344,7 @@ fn muted(at: Timestamp, cause: &MuteCause) -> Step {
 }
 
 /// Renders steps in their order.
-pub(super) fn show(cx: Context<'_>, steps: &[Step]) -> Markup {
+pub(super) fn show(cx: Context<'_>, steps: &[Step]) -> Html {
     html! {
         ol.steps {
             @for step in steps {

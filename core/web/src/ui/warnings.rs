@@ -12,7 +12,7 @@ use core::time::Duration;
 
 use campana_base::time::Timestamp;
 use campana_model::health::State;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -41,7 +41,7 @@ pub(super) struct Warning {
 
 impl Warning {
     /// Renders the summary in bold, followed by the details.
-    pub(super) fn sentences(&self) -> Markup {
+    pub(super) fn sentences(&self) -> Html {
         html! { b { (self.summary) "." } @if !self.details.is_empty() { " " (self.details) "." } }
     }
 }
@@ -206,7 +206,7 @@ fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
 }
 
 /// Renders the health warnings at the top of a page, in at most two lines.
-pub(super) fn show(cx: Context<'_>) -> Markup {
+pub(super) fn show(cx: Context<'_>) -> Html {
     let all = find(cx, GRACE_PERIOD);
     let room = if all.len() > 2 { 1 } else { 2 };
     html! {

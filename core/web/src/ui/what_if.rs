@@ -12,7 +12,7 @@ use campana_snapshot::{
     compared::{Changed, Comparison, Counts, Difference, WHAT_IF_ITEMS_MAX, WhatIfJob},
     noise::NIGHT,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     context::Context,
@@ -59,7 +59,7 @@ fn tab_of(changed: &Changed) -> &'static str {
 }
 
 /// Renders the page.
-pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
+pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Html {
     let job = cx.view.what_if.as_ref().filter(|it| Some(it.number) == choice.number);
     let kept = cx.view.disk.history.filter(|history| history.bytes > 0);
     let main = html! {
@@ -89,7 +89,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
 }
 
 /// Renders the form, with the period of the `job` whose result is shown.
-fn config_form(cx: Context<'_>, job: Option<&WhatIfJob>) -> Markup {
+fn config_form(cx: Context<'_>, job: Option<&WhatIfJob>) -> Html {
     let compared = job.map(|job| job.period.end.since(job.period.start));
     let is_chosen = |value| match cx.filled("since") {
         Some(filled) => filled == value,
@@ -130,7 +130,7 @@ fn config_form(cx: Context<'_>, job: Option<&WhatIfJob>) -> Markup {
     }
 }
 
-fn job_status(cx: Context<'_>, choice: &Choice, job: &WhatIfJob) -> Markup {
+fn job_status(cx: Context<'_>, choice: &Choice, job: &WhatIfJob) -> Html {
     match &job.answer {
         None => html! {
             p #working role="status" {
@@ -151,7 +151,7 @@ fn job_status(cx: Context<'_>, choice: &Choice, job: &WhatIfJob) -> Markup {
     }
 }
 
-fn compared(cx: Context<'_>, choice: &Choice, job: &WhatIfJob, it: &Comparison) -> Markup {
+fn compared(cx: Context<'_>, choice: &Choice, job: &WhatIfJob, it: &Comparison) -> Html {
     let lost: Vec<&Changed> =
         it.changed.iter().filter(|changed| changed.difference == Difference::Lost).collect();
     let count = |tab: &str| it.changed.iter().filter(|changed| tab_of(changed) == tab).count();
@@ -217,7 +217,7 @@ fn name(changed: &Changed) -> String {
     short(changed.labels.get("alertname").unwrap_or("no name"), CHIP_TEXT_MAX)
 }
 
-fn difference(cx: Context<'_>, job: &WhatIfJob, changed: &Changed) -> Markup {
+fn difference(cx: Context<'_>, job: &WhatIfJob, changed: &Changed) -> Html {
     // The fields of a period have whole minutes.
     let [from, until] = [job.period.start, job.period.end + Duration::from_secs(60)]
         .map(|at| datetime_local(cx, at));
@@ -253,7 +253,7 @@ fn difference(cx: Context<'_>, job: &WhatIfJob, changed: &Changed) -> Markup {
     }
 }
 
-fn numbers(it: &Comparison) -> Markup {
+fn numbers(it: &Comparison) -> Html {
     let [before, after] = it.totals();
     let night = |side: usize| it.receivers.values().map(|counts| counts[side].night).sum::<u64>();
     let most = it.receivers.values().flatten().map(|counts| counts.all()).max().unwrap_or(1).max(1);

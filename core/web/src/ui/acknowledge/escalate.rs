@@ -6,7 +6,7 @@ use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 use campana_base::{id::AlertId, json::Json};
 use campana_config::access::Permission;
 use campana_model::alert::Entry;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::Purpose;
 use crate::ui::{context::Context, formatting::part_prefix, paging::PAGE_ALERTS_MAX, people};
@@ -68,7 +68,7 @@ impl Label {
     }
 
     /// Renders the text. The script replaces it for the name that it knows.
-    pub(super) fn show(&self) -> Markup {
+    pub(super) fn show(&self) -> Html {
         let mut json = Json::default();
         let others = self.by_author.iter().map(|(name, text)| (name.to_ascii_lowercase(), text));
         json.list([(String::new(), &self.text)].into_iter().chain(others), |json, (name, text)| {
@@ -79,7 +79,7 @@ impl Label {
     }
 
     /// Renders the other labels, for a browser without the script.
-    pub(super) fn exceptions(&self) -> Markup {
+    pub(super) fn exceptions(&self) -> Html {
         html! { @for (author, text) in &self.by_author {
             p.no-script { span { "If you are " bdi { (author) } ": " bdi { (text) } } }
         } }
@@ -88,7 +88,7 @@ impl Label {
 
 /// Renders a link to the form that escalates some alerts, if they have a next step or somebody on
 /// call could be paged. For one alert, it names whom the next step would page.
-pub(in crate::ui) fn link(cx: Context<'_>, alerts: &[AlertId], page: &str) -> Markup {
+pub(in crate::ui) fn link(cx: Context<'_>, alerts: &[AlertId], page: &str) -> Html {
     const PLAIN: &str = "Escalate…";
     let entries = alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
     let allowed = entries.filter(|(_, entry)| cx.may_act_on(Permission::Acknowledge, &[entry]));

@@ -20,7 +20,7 @@ use campana_model::{
     on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
     page_label::{PAGE_LABEL, is_page, page_id},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Query, escalate::Label, last};
 use crate::ui::{
@@ -108,7 +108,7 @@ pub(super) fn form(
     firing: &[&Entry],
     action: &str,
     receiver: Option<&str>,
-) -> Markup {
+) -> Html {
     let Some(sets) = matcher_sets(cx, filter, firing) else {
         return html! {
             p.error #verdict role="alert" {
@@ -184,7 +184,7 @@ fn matcher_sets(cx: Context<'_>, filter: &[Matcher], firing: &[&Entry]) -> Optio
 }
 
 /// Names the alerts in one line, since their list follows the form.
-fn summary(cx: Context<'_>, firing: &[&Entry]) -> Markup {
+fn summary(cx: Context<'_>, firing: &[&Entry]) -> Html {
     let is_acknowledged = |entry: &&&Entry| cx.view.acknowledgement(entry, cx.now).is_some();
     let acknowledged = firing.iter().filter(is_acknowledged).count();
     html! { @for first in worst(firing, 1) {
@@ -197,7 +197,7 @@ fn summary(cx: Context<'_>, firing: &[&Entry]) -> Markup {
     } }
 }
 
-fn duration_field(cx: Context<'_>) -> Markup {
+fn duration_field(cx: Context<'_>) -> Html {
     let settings = &cx.view.config.extensions().acknowledgements;
     let hours = HOURS.into_iter().map(|it| Duration::from_secs(it * 3600));
     let durations: BTreeSet<_> =

@@ -4,7 +4,7 @@ use alloc::{collections::BTreeSet, string::String, vec::Vec};
 
 use campana_base::{id::AlertId, time::Timestamp};
 use campana_model::alert::Entry;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{PATH, Query, last, receiver, without};
 use crate::ui::{
@@ -75,7 +75,7 @@ fn escalated_to(cx: Context<'_>, id: &str, alerts: &[AlertId]) -> Option<String>
 }
 
 /// Says what the last action did. The rest of the page has the current state, which may differ.
-pub(super) fn show(cx: Context<'_>, query: &Query) -> Markup {
+pub(super) fn show(cx: Context<'_>, query: &Query) -> Html {
     let failed = |text| html! { p.error #outcome role="alert" { (text) } };
     let still_open = |ids: &[AlertId]| {
         let pages = hand_pages::with_copies_of(cx, cx.entries(ids));

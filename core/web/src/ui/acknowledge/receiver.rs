@@ -7,7 +7,7 @@ use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 use campana_config::Receiver;
 use campana_model::{alert::Entry, on_call::hand_page::COPIES_MAX};
 use campana_snapshot::Scratch;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{PATH, Purpose, Query, escalate::Label, last, without};
 use crate::ui::{
@@ -58,7 +58,7 @@ pub(super) fn is_paged(cx: Context<'_>, receiver: &str, alerts: &[&Entry]) -> bo
 
 /// Renders the form that chooses a receiver. Those with an `on_call` key come first. If the page
 /// `has_form` for escalating, the choice is sent with that, so that its fields come back.
-pub(super) fn choice(cx: Context<'_>, query: &Query, has_form: bool) -> Markup {
+pub(super) fn choice(cx: Context<'_>, query: &Query, has_form: bool) -> Html {
     let owner = has_form.then_some(Purpose::Escalate.verb());
     let unchanged = has_form.then(|| RefusedForm::link(cx.about, PATH, &without(query, &[]), ""));
     let config = &cx.view.config;

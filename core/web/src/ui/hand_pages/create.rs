@@ -5,7 +5,7 @@ use alloc::{string::String, vec::Vec};
 use campana_config::{Receiver, access::Permission};
 use campana_labels::Labels;
 use campana_model::on_call::hand_page::{PAGE_TEXT_CHARS_MAX, PageAlert};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{cards, link_to, newest_first};
 use crate::ui::{
@@ -20,7 +20,7 @@ use crate::ui::{
 const TITLE: &str = "Page a team";
 
 /// Renders the form, in which a link may have `chosen` a receiver.
-pub(in crate::ui) fn page(cx: Context<'_>, chosen: Option<&str>) -> Markup {
+pub(in crate::ui) fn page(cx: Context<'_>, chosen: Option<&str>) -> Html {
     let config = &cx.view.config;
     let pageable = config.receivers.iter().filter(|receiver| !config.discards(&receiver.name));
     let pageable = Vec::from_iter(pageable);
@@ -42,7 +42,7 @@ pub(in crate::ui) fn page(cx: Context<'_>, chosen: Option<&str>) -> Markup {
 }
 
 /// Renders the form. Receivers with an `on_call` key come first, and people's own are collapsed.
-fn form(cx: Context<'_>, mut receivers: Vec<&Receiver>, chosen: Option<&str>) -> Markup {
+fn form(cx: Context<'_>, mut receivers: Vec<&Receiver>, chosen: Option<&str>) -> Html {
     let schedules = &cx.view.config.extensions().schedules;
     receivers.sort_by_key(|receiver| schedules.target(&receiver.name).is_none());
     let (personal, teams): (Vec<&Receiver>, Vec<_>) =
@@ -88,7 +88,7 @@ fn form(cx: Context<'_>, mut receivers: Vec<&Receiver>, chosen: Option<&str>) ->
 }
 
 /// Says whom a page with these labels would wake now, and who is next.
-fn recipients(cx: Context<'_>, receiver: &Receiver, labels: &Labels) -> Markup {
+fn recipients(cx: Context<'_>, receiver: &Receiver, labels: &Labels) -> Html {
     let who = people::everybody(cx, [&receiver.name], cx.now);
     let mut kinds = Vec::from_iter(receiver.integrations.iter().map(|one| String::from(one.name)));
     kinds.dedup();

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use campana_config::access::Permission;
 use campana_model::{alert::Entry, on_call::HandPage, page_label::PAGE_LABEL};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{description, link_to};
 use crate::ui::{
@@ -34,7 +34,7 @@ pub(in crate::ui) fn page(cx: Context<'_>, id: &str) -> Rendered {
     Rendered::html(status, layout::frame(cx, Head::new(Tab::Alerts, "Page by hand"), &main))
 }
 
-fn details(cx: Context<'_>, page: &HandPage) -> Markup {
+fn details(cx: Context<'_>, page: &HandPage) -> Html {
     let is_own = |entry: &&Entry| {
         page.alerts.binary_search_by_key(&entry.nflog_hash, |alert| alert.hash).is_ok()
             && !entry.alert.is_resolved(cx.now)

@@ -5,7 +5,7 @@ use alloc::{borrow::ToOwned as _, collections::BTreeSet, format, string::String,
 use campana_base::time::Timestamp;
 use campana_snapshot::noise::NIGHT;
 use campana_storage::history::Gap;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::{
     firings,
@@ -74,7 +74,7 @@ pub(super) fn chart(
     gaps: &[Gap],
     (since, end): (Timestamp, Timestamp),
     query: &[(&str, &str)],
-) -> Markup {
+) -> Html {
     let (hours, nights) = (ticks(cx, since, end), nights(cx, since, end));
     let offset = |at: Timestamp| at.as_micros() - since.as_micros();
     let place = |at| offset(at) as f64 / offset(end).max(1) as f64 * 100.0;
@@ -103,7 +103,7 @@ pub(super) fn chart(
     html! {
         section.list.lanes aria-label="Alerts and notifications over time" {
             // Contains only numbers and constants, so it needs no escaping.
-            svg.sprite aria-hidden="true" { (PreEscaped(symbols)) }
+            svg.sprite aria-hidden="true" { (Html::from_already_escaped(symbols)) }
             div.lane.axis {
                 span.key.wideonly { "Alerts" }
                 svg.t aria-hidden="true" {
@@ -161,7 +161,7 @@ fn show(
     receivers: &[String],
     place: &dyn Fn(Timestamp) -> f64,
     (until, query): (Timestamp, &[(&str, &str)]),
-) -> Markup {
+) -> Html {
     /// The width of a mark, in percent.
     const WIDTH: f64 = 1.5;
     let summary = lane.summary(cx, until);

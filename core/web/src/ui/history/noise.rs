@@ -7,7 +7,7 @@ use campana_base::time::rfc3339::utc_millis;
 use campana_config::access::Permission;
 use campana_model::{on_call::hand_page::PAGE_ALERT_NAME, page_label::PAGE_LABEL};
 use campana_snapshot::noise::{Report, Row, people::PersonRow};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ui::{
     context::Context,
@@ -19,7 +19,7 @@ use crate::ui::{
 const ROWS_MAX: usize = 20;
 
 /// Shows a report.
-pub(super) fn section(cx: Context<'_>, report: &Report) -> Markup {
+pub(super) fn section(cx: Context<'_>, report: &Report) -> Html {
     let rows = &report.rows;
     let silences = report.unused_silences.iter().map(|it| {
         (Report::describe_silence(it), Some(cx.link(&format!("/silences/{}", it.id.0), &[])))
@@ -62,7 +62,7 @@ pub(super) fn section(cx: Context<'_>, report: &Report) -> Markup {
     }
 }
 
-fn people(report: &Report) -> Markup {
+fn people(report: &Report) -> Html {
     html! {
         section.card.flat aria-labelledby="people" {
             h2.head #people { "Pages per person" }
@@ -80,7 +80,7 @@ fn people(report: &Report) -> Markup {
     }
 }
 
-fn line(cx: Context<'_>, report: &Report, row: &Row) -> Markup {
+fn line(cx: Context<'_>, report: &Report, row: &Row) -> Html {
     let name = row.alertname.as_deref().unwrap_or_default();
     let shown = if name.is_empty() { "no name".into() } else { short(name, CHIP_TEXT_MAX) };
     let (since, until) = report.period;
@@ -109,7 +109,7 @@ fn line(cx: Context<'_>, report: &Report, row: &Row) -> Markup {
 }
 
 /// Lists texts, some of which are links.
-fn unused(id: &str, heading: &str, items: Vec<(String, Option<String>)>) -> Markup {
+fn unused(id: &str, heading: &str, items: Vec<(String, Option<String>)>) -> Html {
     html! {
         @if !items.is_empty() {
             section.card.flat aria-labelledby=(id) {

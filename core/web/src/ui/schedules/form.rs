@@ -16,7 +16,7 @@ use campana_model::{
         typed_time::{format_local, parse_field},
     },
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{PATH, exact, period, schedule_link, who};
 use crate::ui::{
@@ -42,7 +42,7 @@ pub(super) fn form(
     schedule: &OnCallSchedule,
     (start, end): (Timestamp, Timestamp),
     typed: &[(&str, String)],
-) -> Markup {
+) -> Html {
     let filled = |name: &str| {
         cx.filled(name).or(typed.iter().find(|(key, _)| *key == name).map(|(_, text)| &**text))
     };
@@ -97,7 +97,7 @@ pub(super) fn form(
 }
 
 /// Says whose shifts an override of a period would take.
-fn holders(cx: Context<'_>, schedule: &OnCallSchedule, taken: Range<Timestamp>) -> Markup {
+fn holders(cx: Context<'_>, schedule: &OnCallSchedule, taken: Range<Timestamp>) -> Html {
     // A link or a field can name any period.
     let taken = taken.start.max(cx.now)..taken.end.min(cx.now + HOLDERS_HORIZON);
     let shifts = if taken.is_empty() {
@@ -132,7 +132,7 @@ fn seen_fields(
     cx: Context<'_>,
     schedule: &OnCallSchedule,
     (start, end): (Timestamp, Timestamp),
-) -> Markup {
+) -> Html {
     let overrides = cx.view.overrides();
     let seen_at = overrides.of(&schedule.name).map(|one| one.created_at).fold(cx.now, Ord::max);
     html! {
@@ -152,7 +152,7 @@ fn time_fields(
     schedule: &OnCallSchedule,
     (start, end): (Timestamp, Timestamp),
     filled: Filled<'_>,
-) -> Markup {
+) -> Html {
     let chosen = filled("zone").and_then(|name| parse_location(name).ok());
     let location = chosen.as_ref().unwrap_or(&schedule.location);
     let zone = location.name();

@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::PATH;
 use crate::ui::context::{About, link};
@@ -32,7 +32,7 @@ impl OverrideOutcome {
         link(about, PATH, &query.concat())
     }
 
-    pub(super) fn show(&self) -> Markup {
+    pub(super) fn show(&self) -> Html {
         html! { p.card #outcome role="status" { b { @match self {
             Self::Created(_) | Self::Ended => { "You " (self.as_str()) " an override." },
             Self::AlreadyEnded => "The override had already ended, so nothing was changed.",

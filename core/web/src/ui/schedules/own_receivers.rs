@@ -4,11 +4,11 @@ use alloc::{format, string::String, vec::Vec};
 
 use campana_base::json::Json;
 use campana_config::access::Permission;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ui::context::Context;
 
-pub(super) fn section(cx: Context<'_>) -> Markup {
+pub(super) fn section(cx: Context<'_>) -> Html {
     let config = &cx.view.config;
     let user = cx.user().filter(|_| cx.may(Permission::Acknowledge));
     let names = user.into_iter().flat_map(|user| config.own_receivers(user));

@@ -1,12 +1,12 @@
 //! What explains a surprising shift on the On-call page: absences, and overrides that cover others.
 
 use campana_model::on_call::{OnCallSchedule, overlap::Overlap, timeline::TIMELINE};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ui::context::Context;
 
 /// Lists the absences of a schedule's people within its timeline, and heads the shifts that follow.
-pub(super) fn absences(cx: Context<'_>, schedule: &OnCallSchedule) -> Markup {
+pub(super) fn absences(cx: Context<'_>, schedule: &OnCallSchedule) -> Html {
     let all = schedule.absences.within(cx.now..cx.now + TIMELINE);
     html! { @if !all.is_empty() {
         h3.head { "Absences" }
@@ -19,7 +19,7 @@ pub(super) fn absences(cx: Context<'_>, schedule: &OnCallSchedule) -> Markup {
 }
 
 /// Says how an override overlaps with others, or with an absence.
-pub(super) fn overlap(cx: Context<'_>, overlap: Option<&Overlap<'_>>) -> Markup {
+pub(super) fn overlap(cx: Context<'_>, overlap: Option<&Overlap<'_>>) -> Html {
     html! { @if let Some(text) = overlap.and_then(|own| own.describe(&|at| cx.clock(at))) {
         small.warning { bdi { (text) } }
     } }
@@ -27,7 +27,7 @@ pub(super) fn overlap(cx: Context<'_>, overlap: Option<&Overlap<'_>>) -> Markup 
 
 /// Warns if the override that a form has just created covers others. Those that cover it are later
 /// than the form, and the page warns of every absence.
-pub(super) fn newly_covered(cx: Context<'_>, id: &str) -> Markup {
+pub(super) fn newly_covered(cx: Context<'_>, id: &str) -> Html {
     let covers = cx.view.roster().overlaps(cx.now).remove(id).map(|overlap| overlap.covers);
     let covering = Overlap { covers: covers.unwrap_or_default(), ..Overlap::default() };
     let own = cx.view.overrides().get(id);

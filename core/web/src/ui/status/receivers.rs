@@ -6,7 +6,7 @@ use core::iter::once;
 use campana_base::json::Json;
 use campana_config::{Receiver, access::Permission};
 use campana_model::health::{Health, IntegrationKey, State};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ui::{
     alerts,
@@ -57,7 +57,7 @@ impl<'a> Row<'a> {
         json
     }
 
-    fn show(&self, cx: Context<'_>, has_peers: bool) -> Markup {
+    fn show(&self, cx: Context<'_>, has_peers: bool) -> Html {
         let name = &self.receiver.name;
         let schedules = &cx.view.config.extensions().schedules;
         let channels = self.selected.iter().filter(|own| schedules.target(&own.name).is_none());
@@ -101,7 +101,7 @@ impl<'a> Row<'a> {
     }
 
     /// Lists the old pages that the receiver's own integrations refuse.
-    fn refused(&self, cx: Context<'_>) -> Markup {
+    fn refused(&self, cx: Context<'_>) -> Html {
         let own = self.health[..self.receiver.integrations.len()].iter();
         let pages = Vec::from_iter(own.flat_map(|(_, health)| health.refused.iter()));
         html! {
@@ -118,7 +118,7 @@ impl<'a> Row<'a> {
         }
     }
 
-    fn state(&self, cx: Context<'_>, has_peers: bool) -> Markup {
+    fn state(&self, cx: Context<'_>, has_peers: bool) -> Html {
         let failing = self.health.iter().find_map(|(key, health)| match &health.state {
             State::Fails { since, error } => Some((key, health, *since, error)),
             _ => None,
@@ -159,7 +159,7 @@ impl<'a> Row<'a> {
     }
 }
 
-pub(super) fn section(cx: Context<'_>) -> Markup {
+pub(super) fn section(cx: Context<'_>) -> Html {
     let used = cx.view.receivers_in_use();
     let mut rows = Vec::from_iter(used.map(|it| Row::of(cx, it)));
     rows.sort_by_key(|row| !row.needs_attention(cx));
