@@ -35,8 +35,8 @@ pub struct Request {
     pub user_agent: Option<&'static str>,
     /// Request-specific headers. `Authorization` here overrides the configured one.
     pub headers: Vec<(&'static str, Secret)>,
-    /// The body.
-    pub body: Vec<u8>,
+    /// The body, which the exchange shares.
+    pub body: Arc<[u8]>,
     /// Secrets in the request to redact from error messages, even if the server echoes them.
     pub secrets: Vec<Secret>,
     /// Whether errors may quote the segments of the path, because they are names and not keys.
@@ -61,7 +61,7 @@ impl Request {
             content_type: "application/json",
             user_agent: None,
             headers: Vec::new(),
-            body: Vec::new(),
+            body: Arc::default(),
             secrets: Vec::new(),
             has_public_path: false,
             timeout: None,
@@ -77,7 +77,7 @@ impl Request {
         if !body.ends_with('\n') {
             body.push('\n');
         }
-        Self { body: body.into_bytes(), ..Self::new("POST", url) }
+        Self { body: body.as_bytes().into(), ..Self::new("POST", url) }
     }
 
     /// Adds a secret to redact from error messages.
@@ -167,7 +167,7 @@ pub fn exchange(
         method: request.method,
         url: Secret::new(target.url),
         headers,
-        body: request.body.as_slice().into(),
+        body: request.body.clone(),
         timeout: request.timeout,
         http: http.clone(),
         proxies: Arc::new(proxies),

@@ -510,7 +510,7 @@ fn request(
             request = request.header("X-Amz-Security-Token", keys.token.expose());
         }
     }
-    request.body = body;
+    request.body = body.into();
     Ok(request)
 }
 

@@ -160,7 +160,7 @@ impl TwilioConfig {
         let detection = if self.detects_voicemail() { "&MachineDetection=Enable" } else { "" };
         let request = Request {
             content_type: "application/x-www-form-urlencoded",
-            body: format!("To={to}&From={from}&{key}={content}{detection}").into(),
+            body: format!("To={to}&From={from}&{key}={content}{detection}").as_bytes().into(),
             reads_answer: true,
             timeout: Some(PHONE_REQUEST_TIMEOUT),
             ..Request::new("POST", self.url(resource))

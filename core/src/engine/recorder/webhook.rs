@@ -172,7 +172,7 @@ impl Webhook {
             && let Some(body) = self.take(now, is_shutting_down)
         {
             let request = Request {
-                body,
+                body: body.into(),
                 timeout: Some(self.target.timeout()),
                 ..Request::new("POST", self.target.output.url.0.expose())
             };
