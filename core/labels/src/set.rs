@@ -337,6 +337,16 @@ impl LabelsBuilder {
         self.spans.is_empty()
     }
 
+    /// Returns whether a pair with this name was added.
+    #[inline]
+    pub fn contains(&self, name: &str) -> bool {
+        self.spans.iter().any(|&(start, middle, _)| {
+            // The length rules out most names without a look at their text.
+            (middle - start) as usize == name.len()
+                && self.text[start as usize..middle as usize] == *name.as_bytes()
+        })
+    }
+
     /// Sorts and packs the added pairs, and clears the builder.
     pub fn finish(&mut self) -> Labels {
         let mut bytes = Vec::with_capacity(self.text.len());

@@ -282,6 +282,12 @@ impl Tree {
         id.0 as usize >= self.configured
     }
 
+    /// Returns whether the `routes` of an alert are those of a page by hand, which has only one.
+    #[inline]
+    pub fn are_for_pages(&self, routes: &[RouteId]) -> bool {
+        routes.first().is_some_and(|id| self.is_for_pages(*id))
+    }
+
     /// Returns the route of the page with this ID. It leads to the root route's receiver if the
     /// page's own is gone.
     #[doc(hidden)]

@@ -49,8 +49,7 @@ impl State {
         self.scratch.routes.clear();
         self.config.tree.matches(&entry.alert.labels, &mut self.scratch.routes);
         entry.routes = self.route_lists.share(&self.scratch.routes);
-        self.has_had_pages |=
-            entry.routes.first().is_some_and(|id| self.config.tree.is_for_pages(*id));
+        self.has_had_pages |= self.config.tree.are_for_pages(&entry.routes);
     }
 
     /// Puts an alert into every group that it belongs to and is not in yet.
@@ -147,7 +146,7 @@ impl State {
     /// Returns whether two routing trees put the stored alerts into the same groups, under the same
     /// route IDs. Without a page, a receiver can be added or removed without a regrouping.
     pub fn groups_alike(&self, one: &Tree, other: &Tree) -> bool {
-        let is_page = |entry: &Entry| entry.routes.first().is_some_and(|id| one.is_for_pages(*id));
+        let is_page = |entry: &Entry| one.are_for_pages(&entry.routes);
         let has_pages =
             || self.has_had_pages && self.alerts.iter().any(|(_, entry)| is_page(entry));
         one.groups_as(other) && (one.pages_as(other) || !has_pages())

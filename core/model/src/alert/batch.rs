@@ -89,12 +89,12 @@ impl AlertBatch {
         times: (Option<Stamp>, Option<Stamp>),
         invalid: Option<Box<str>>,
     ) {
-        let mut labels = self.append(|bytes| labels.finish_into(bytes));
-        let packed = slice(&self.bytes, &labels);
-        if memchr::memmem::find(packed, PAGE_LABEL.as_bytes()).is_some() {
-            let exported = page_label::exported(&Labels::from_packed(packed));
-            labels = self.append(|bytes| bytes.extend_from_slice(exported.as_bytes()));
-        }
+        let labels = if labels.contains(PAGE_LABEL) {
+            let exported = page_label::exported(&labels.finish());
+            self.append(|bytes| bytes.extend_from_slice(exported.as_bytes()))
+        } else {
+            self.append(|bytes| labels.finish_into(bytes))
+        };
         let annotations = self.append(|bytes| annotations.finish_into(bytes));
         self.push_encoded(labels, annotations, generator_url, times, invalid);
     }

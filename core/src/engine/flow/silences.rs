@@ -13,7 +13,7 @@ use campana_base::{
     time::Now,
 };
 use campana_model::{
-    alert, page_label, silence,
+    alert, silence,
     silence::{Draft, Id, SetError, Silence},
 };
 use campana_snapshot::request::{RequestError, Response};
@@ -177,7 +177,7 @@ impl Engine {
             let is_affected = |entry: &&alert::Entry| {
                 entry.groups > 0
                     && (has_steps || entry.mark == alert::Mark::Suppressed)
-                    && !page_label::is_page(&entry.alert.labels)
+                    && !state.config.tree.are_for_pages(&entry.routes)
             };
             let Some(entry) = state.alerts.get(id).filter(is_affected) else { continue };
             let (matching, comparisons) = ended.matching(&entry.alert.labels);
