@@ -4,7 +4,7 @@
 use campana_base::{id::DeliveryId, time::Instant};
 use campana_config::Limit;
 use campana_labels::{Severity, nflog::DEFERRED};
-use campana_model::nflog::{Decision, Key, KeyKind, Notified, Reason, SkipReason};
+use campana_model::nflog::{Decision, Key, KeyKind, Notified, Reason, SkipReason, hashes::has};
 
 use super::{
     Decided, Notifier,
@@ -205,11 +205,15 @@ impl Notifier {
         let Some(entry) = cx.log.get(key) else { return };
         let Some(limit) = cx.state.config.limit(&key.receiver) else { return };
         // A call that the peer has placed leaves this member's summary now. By its turn, a failed
-        // receipt would have made it pending again, and each member would ring once more.
-        let was_called = cx.state.config.queues_calls(key) && cx.log.pending_alerts(key).is_empty();
+        // receipt would have made it pending again, and each member would ring once more. The
+        // pages of later flushes also wait for its end, and would miss the next call.
+        let was_called = |plan: &Plan| {
+            !cx.log.pending_alerts(key).iter().any(|hash| has(&plan.hashes.firing, *hash))
+        };
         if let Some(id) = self.open.delivery(key)
             && self.open[id].wait == Some(Wait::Limit)
-            && was_called
+            && cx.state.config.queues_calls(key)
+            && self.deliveries.plan(id).is_some_and(was_called)
         {
             self.deliveries.wake(now.instant, id);
         }

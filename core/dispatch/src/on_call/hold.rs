@@ -101,6 +101,9 @@ pub fn next_check(
         (last_step, Stage::Held)
     } else if !may_send_steps && stage != Stage::Lingering && last_step >= downtime.start {
         (now + READINESS_RECHECK, Stage::Held)
+    } else if stage != Stage::Lingering && now < own_end(cx, entry) {
+        // While its last post is valid, it repeats, inhibits and pages like any alert.
+        (own_end(cx, entry), Stage::Held)
     } else {
         (sent_at + LINGER_TIME, Stage::Lingering)
     };
@@ -131,10 +134,15 @@ fn interruption(count: Count, post: &SinglePost) -> Option<Interruption> {
 /// Whoever pages for help usually acknowledges before the hold has begun. A copy outlasts only the
 /// end of a hold, so the alert is held for a moment. Its expiry would cancel the call for help.
 fn after_reaction(cx: &Context<'_>, entry: &Entry) -> Option<Check> {
-    let own_end = entry.alert.updated_at + cx.state.config.resolve_timeout;
+    let own_end = own_end(cx, entry);
     let has_copy = || !cx.records.hand_pages().with_copy_of(entry.nflog_hash).is_empty();
     let last = Check { at: own_end + SHORTEST_HOLD, stage: Stage::Held };
     (cx.state.now.wall <= own_end && has_copy()).then_some(last)
+}
+
+/// Returns when the last post of an alert would expire without a hold.
+fn own_end(cx: &Context<'_>, entry: &Entry) -> Timestamp {
+    entry.alert.updated_at + cx.state.config.resolve_timeout
 }
 
 /// Returns whether an escalation or a contact list follows the first notification on a route.

@@ -12,10 +12,7 @@ use campana_base::{
     time::Timestamp,
 };
 use campana_model::{
-    alert::{
-        Entry,
-        firing::{self, POST_SPREAD},
-    },
+    alert::{Entry, firing::POST_SPREAD},
     on_call::{OnCallStore, Per},
     route::Route,
 };
@@ -64,13 +61,11 @@ impl Replacements {
         if self.ended.is_empty() {
             return;
         }
-        let is_recent = |entry: &&Entry| {
-            !entry.alert.is_resolved(now) && now <= firing::start(&entry.alert) + memory
-        };
+        let is_recent =
+            |entry: &&Entry| !entry.alert.is_resolved(now) && now <= entry.start() + memory;
         for entry in entries().filter(is_recent) {
             let Some(new) = Unattended::of(state, records, flush, entry) else { continue };
-            // Each post with only an end moves the alert's start, but not that of its count.
-            let start = firing::start(&entry.alert).min(new.own);
+            let start = entry.start().min(new.own);
             let window = window(route, start);
             // In whole seconds, as its own timer is found.
             let seconds = second(*window.start())..=second(*window.end());

@@ -47,6 +47,8 @@ pub struct Entry {
     pub restored: Restored,
     /// Why the engine follows the alert's posts, if it does.
     pub watch: Watch,
+    /// The first post of the current firing. After a restart, it is the last one before that.
+    first_posted_at: Timestamp,
     pub(crate) silence_memo: SilenceMemo,
     next_same: Option<AlertId>,
 }
@@ -112,6 +114,13 @@ impl Entry {
     #[inline]
     pub fn is_missing_from_a_group(&self) -> bool {
         (self.groups as usize) < self.routes.len()
+    }
+
+    /// Returns when the alert began to fire. If a sender gives only ends, each post moves
+    /// [`Alert::starts_at`] into the future, so the first post stands for the start.
+    pub fn start(&self) -> Timestamp {
+        let posted = self.alert.starts_at.at;
+        if posted > self.alert.updated_at { self.first_posted_at } else { posted }
     }
 
     /// Returns whether the alert fires only so that no false resolution is sent.
@@ -405,6 +414,7 @@ impl Store {
             rejoins_when_posted: false,
             restored: Restored::default(),
             watch: Watch::None,
+            first_posted_at: alert.updated_at,
             silence_memo: SilenceMemo::default(),
             next_same,
             alert,
@@ -442,8 +452,12 @@ impl Store {
             }
         }
         entry.restored = Restored::default();
-        if entry.groups == 0 && matches!(transition, Transition::Refired(_)) {
-            entry.mark = Mark::Unprocessed;
+        let is_refired = matches!(transition, Transition::Refired(_));
+        if is_refired {
+            entry.first_posted_at = now;
+            if entry.groups == 0 {
+                entry.mark = Mark::Unprocessed;
+            }
         }
         let mut change = change_of(old, AlertTimes { starts_at, ends_at, end_is_timeout }, now);
         let is_resend = transition == Transition::Renewed
@@ -454,7 +468,6 @@ impl Store {
         old.timeout = end_is_timeout;
         // A wall clock that jumped back must not make the newer post look older.
         // A flush in progress recognizes by this time that its resolved alert fires again.
-        let is_refired = matches!(transition, Transition::Refired(_));
         old.updated_at =
             if is_refired { old.updated_at + Duration::from_nanos(1) } else { old.updated_at }
                 .max(now);

@@ -52,6 +52,8 @@ pub(crate) enum Duty {
     Acknowledged,
     /// No step is due yet.
     Waiting,
+    /// It is a single post that has had all its steps.
+    Lingering,
     /// An acknowledgement has ended the page.
     Withdrawn,
     /// The page is somebody else's: the shift is over, or no fallback is needed.
@@ -128,24 +130,24 @@ mod tests {
     use super::{Duty::*, Evidence::*, Record::*, Want::*, *};
 
     const RECORDS: [Record; 4] = [Nothing, Unconfirmed, Earlier, Delivered];
-    const ANY: &[Duty] = &[Open, Step, Acknowledged, Waiting, Withdrawn, Elsewhere];
+    const ANY: &[Duty] = &[Open, Step, Acknowledged, Waiting, Lingering, Withdrawn, Elsewhere];
 
     /// The wants for each of [`RECORDS`], outside of the warm-up.
     const TABLE: [(Evidence, &[Duty], [Want; 4]); 14] = [
         (Firing, &[Open, Step], [Fire, Fire, Fire, Repeat]),
         (Firing, &[Acknowledged], [Fire, Fire, Fire, List]),
         (Firing, &[Waiting], [Omit, Hold, Hold, List]),
-        (Firing, &[Withdrawn, Elsewhere], [Omit, Mention, Mention, List]),
+        (Firing, &[Lingering, Withdrawn, Elsewhere], [Omit, Mention, Mention, List]),
         (Doubtful, &[Open, Step, Acknowledged], [Fire, Fire, Fire, List]),
         (Doubtful, &[Waiting], [Omit, Hold, Hold, List]),
-        (Doubtful, &[Withdrawn, Elsewhere], [Omit, Mention, Mention, List]),
+        (Doubtful, &[Lingering, Withdrawn, Elsewhere], [Omit, Mention, Mention, List]),
         (Awaited, ANY, [Omit, HoldForPost, Hold, List]),
         (Stale, ANY, [Omit, Omit, Hold, List]),
         (MutedAtStop, ANY, [HoldForPost; 4]),
         (Overruled, ANY, [Omit; 4]),
         (Missed, ANY, [Fire; 4]),
         (Resolved, &[Open, Step, Acknowledged], [Resolve; 4]),
-        (Resolved, &[Waiting, Withdrawn, Elsewhere], [Omit, Resolve, Resolve, Resolve]),
+        (Resolved, &[Waiting, Lingering, Withdrawn, Elsewhere], [Omit, Resolve, Resolve, Resolve]),
     ];
 
     #[test]

@@ -92,7 +92,7 @@ impl Duties {
             } else if overdue.is_some() && !is_postponed {
                 Duty::Step
             } else if is_lingering && !steps.is_pending(copy) {
-                Duty::Waiting
+                Duty::Lingering
             } else if !duties.is_step_receiver {
                 Duty::Open
             } else if is_postponed || (due.is_none() && !steps.outlasts_count(copy)) {
@@ -160,7 +160,7 @@ impl Duties {
             return None;
         }
         let has = |wanted| self.by_alert.iter().any(|(_, duty)| *duty == wanted);
-        Some(if has(Duty::Waiting) {
+        Some(if has(Duty::Waiting) || has(Duty::Lingering) {
             SkipReason::StepNotDue
         } else if has(Duty::Elsewhere) {
             SkipReason::OffDuty

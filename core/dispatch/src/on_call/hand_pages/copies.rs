@@ -6,7 +6,7 @@ use campana_base::id::AlertId;
 use campana_model::{
     alert::{
         Entry, Mark,
-        firing::{self, Cause, End},
+        firing::{Cause, End},
     },
     nflog::notified::next,
     on_call::{
@@ -53,9 +53,8 @@ pub(in crate::on_call) fn on_resolved(
             let page = changed.entry(page.id.clone()).or_insert_with(|| HandPage::clone(page));
             for copy in page.alerts.iter_mut().filter(|copy| is_ended(copy)) {
                 // An alert that already fired beside the original has a cause of its own.
-                let is_later = |new: &&Entry| {
-                    copy.original.is_some_and(|own| own.fired_at < firing::start(&new.alert))
-                };
+                let is_later =
+                    |new: &&Entry| copy.original.is_some_and(|own| own.fired_at < new.start());
                 match latest.filter(is_later) {
                     Some(new) => copy.original = Some(Original::of(new, now)),
                     None => copy.recorded_end = Some(PageEnd { at: now, cause: cause.clone() }),
@@ -82,13 +81,13 @@ fn replacement<'a>(state: &'a StateRef<'_>, old: &Entry, end: End) -> Option<&'a
     routes.filter(|route| !is_per_alert(route)).find_map(|route| {
         let members = state.members(state.groups.look_up(route, labels)?);
         let replaces = |new: &&Entry| {
-            window(route, end.at).contains(&firing::start(&new.alert))
+            window(route, end.at).contains(&new.start())
                 && !new.alert.is_resolved(state.now.wall)
                 && new.mark != Mark::Suppressed
                 && new.alert.labels.get("alertname") == labels.get("alertname")
         };
         let candidates = members.iter().map(|id| state.alert(*id)).filter(replaces);
-        candidates.max_by_key(|new| (firing::start(&new.alert), new.fingerprint))
+        candidates.max_by_key(|new| (new.start(), new.fingerprint))
     })
 }
 
@@ -110,7 +109,7 @@ pub(super) fn refute_expiry(state: &StateRef<'_>, copy: &mut PageAlert) {
     let has_fired_throughout = |entry: &Entry| {
         !entry.alert.is_resolved(now)
             && !entry.restored.is_unconfirmed
-            && firing::start(&entry.alert) <= original.fired_at
+            && entry.start() <= original.fired_at
     };
     let is_raised = super::stored(state, copy).is_some_and(|own| !own.alert.is_resolved(now));
     let found = state.alerts.find_hashed(original.fingerprint, original.hash);

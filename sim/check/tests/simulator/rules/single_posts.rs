@@ -188,6 +188,19 @@ fn a_second_post_during_the_hold_keeps_it_and_the_timer() {
 }
 
 #[test]
+fn a_post_shortly_before_the_last_step_repeats_and_inhibits_until_its_own_timeout() {
+    let rule =
+        "inhibit_rules: [{source_matchers: [alertname=A], target_matchers: [alertname=Info]}]\n";
+    let mut test = Test::new(1, &escalating("repeat_interval: 21m", rule, STEPS), &[]);
+    test.post_untimed(0.0, &[0], "A/a");
+    test.post_untimed(1150.0, &[0], "A/a");
+    test.post_at(1250.0, "Info/a", 1250.0, 1400.0);
+    test.until(2.0 * HOUR);
+    assert_eq!(test.alerts("pager"), ["+A/a", "+A/a", "-A/a"]);
+    assert_eq!(test.alerts("lead"), ["+A/a", "-A/a"]);
+}
+
+#[test]
 fn a_post_after_the_last_step_pages_and_escalates_as_a_new_firing() {
     for members in [&[0][..], &[0, 1, 2]] {
         let mut test = start(members.len() as u32);
