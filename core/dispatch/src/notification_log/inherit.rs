@@ -304,9 +304,11 @@ impl NotificationLog {
                     let entry = state.alert(id);
                     let last = self.last_state(old.of(id), entry, &key)?;
                     let differs = if self.may_be_firing(&key, entry.nflog_hash) {
-                        // The former group has sent the resolution after this entry was written.
-                        !last.may_be_firing
-                            && self.get(&key).is_some_and(|own| last.at > own.timestamp)
+                        // Since this entry was written, the former group has sent the resolution,
+                        // or has evidence of a delivery that this entry has lost.
+                        let is_news = !last.may_be_firing
+                            || self.gains_evidence(&key, entry.nflog_hash, last.delivered_at);
+                        is_news && self.get(&key).is_some_and(|own| last.at > own.timestamp)
                     } else {
                         last.may_be_firing
                     };
@@ -316,6 +318,14 @@ impl NotificationLog {
                 self.mark_moved(state.now.wall, &key, &alerts);
             }
         }
+    }
+
+    /// Returns whether another group has delivered an alert that is only unconfirmed under a key,
+    /// as it is when an earlier `group_by` returns.
+    fn gains_evidence(&self, key: &Key, hash: u64, delivered_at: Option<Timestamp>) -> bool {
+        delivered_at.is_some()
+            && self.get(key).is_some_and(|entry| entry.is_unconfirmed(hash))
+            && self.delivered_at(key, hash).is_none()
     }
 
     /// Returns the latest state of an alert that the integration of a key has got from another
@@ -425,15 +435,17 @@ impl NotificationLog {
         let mut marks: BTreeMap<Key, Vec<(u64, Option<Timestamp>)>> = BTreeMap::new();
         for (id, entry) in state.alerts.iter() {
             for &(from, at) in open.get(&entry.nflog_hash).into_iter().flatten() {
+                let delivered_at = self.delivered_at(from, entry.nflog_hash);
                 // A later notification of the current group takes precedence.
                 let needs_mark = |to: &Key| {
                     self.get(to).is_none_or(|current| {
-                        current.timestamp < at && !self.may_be_firing(to, entry.nflog_hash)
+                        current.timestamp < at
+                            && (!self.may_be_firing(to, entry.nflog_hash)
+                                || self.gains_evidence(to, entry.nflog_hash, delivered_at))
                     })
                 };
                 let keys = self.keys_like(state, entry, from).into_iter().filter(|to| to != from);
                 for to in keys.filter(needs_mark) {
-                    let delivered_at = self.delivered_at(from, entry.nflog_hash);
                     marks.entry(to).or_default().push((entry.nflog_hash, delivered_at));
                     marked.push(id);
                 }

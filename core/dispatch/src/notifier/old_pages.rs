@@ -347,6 +347,7 @@ impl Notifier {
             page.recipients.is_empty()
                 || page.recipients.iter().any(|to| may_have_recipient(integration, to))
         };
+        let yielded = |cx: &_| if held.awaits_pending_page(cx) { Fate::Held } else { Fate::Ended };
         match held.bequeath(cx, heirs, &[]) {
             Inheritance::Stays if has_recipient(page) => {}
             Inheritance::Stays => return Fate::Abandoned(RECIPIENT_IS_GONE),
@@ -359,14 +360,14 @@ impl Notifier {
                     Fate::Moved(pages)
                 };
             }
-            Inheritance::Delivered => return Fate::Ended,
+            Inheritance::Delivered => return yielded(cx),
             Inheritance::Abandoned(reason) => return Fate::Abandoned(reason),
         }
 
         // 6. Nobody is to be paged on its route now. It waits only if it may be the alert's last
         // page, or a night pager would ring at the next midnight for what chat had in the morning.
         if old_pages::is_outside_hours(cx, page, &firing.routes) {
-            return if held.is_redundant_outside_hours(cx) { Fate::Ended } else { Fate::Held };
+            return if held.is_redundant_outside_hours(cx) { yielded(cx) } else { Fate::Held };
         }
 
         // 7. It is left to a fallback, or a later firing is pending and must not be called over.

@@ -268,6 +268,12 @@ pub fn posted_start(posted: &PostedRef<'_>) -> Option<Stamp> {
     posted.starts_at.filter(|it| !it.at.is_zero())
 }
 
+/// Returns whether an alert's start says anything. One that is posted with only an end gets that as
+/// its start too.
+pub fn has_start(alert: &Alert) -> bool {
+    alert.starts_at.at != alert.ends_at.at
+}
+
 /// Returns the latest time at which an alert's firing can have started. An alert that is posted
 /// with only an end gets that as its start, which lies in the future.
 pub fn start(alert: &Alert) -> Timestamp {

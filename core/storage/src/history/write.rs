@@ -5,7 +5,11 @@ use core::{ops::Range, time::Duration};
 
 use campana_base::{hash::xxh64, map::Map, time::Timestamp};
 use campana_labels::Labels;
-use campana_model::{alert::Alert, nflog, silence::Silence};
+use campana_model::{
+    alert::{Alert, firing},
+    nflog,
+    silence::Silence,
+};
 
 use super::{
     chain::CHAIN_DELTAS_MAX,
@@ -238,7 +242,7 @@ impl Writer {
     pub fn ends_again(&mut self, now: Timestamp, alert: &Alert, hash: u64) {
         let number = self.alert(alert, hash);
         if self.alerts[number as usize - 1].fires.is_none() {
-            if alert.starts_at.at != alert.ends_at.at {
+            if firing::has_start(alert) {
                 self.detail(now, &Detail::Began(alert.starts_at.at));
             }
             self.end(now, number, alert.ends_at.at, Resolution::Again);

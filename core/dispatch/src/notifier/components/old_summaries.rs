@@ -80,7 +80,8 @@ pub(crate) struct Queue {
     schedules: BTreeMap<Scope, Schedule>,
     /// By the ID of the page.
     notes: BTreeMap<u64, PageNotes>,
-    /// When the integration has last accepted a message from any member, since it has old pages.
+    /// When the integration has last accepted a message from any member, since it has old pages
+    /// and its current configuration.
     accepted_at: Option<Timestamp>,
     /// Whether its health lists refused pages.
     has_refused: bool,
@@ -152,6 +153,7 @@ impl OldSummaries {
     pub(crate) fn reset(&mut self, due_at: Instant) {
         for queue in self.queues.values_mut() {
             queue.notes.clear();
+            queue.accepted_at = None;
             for schedule in queue.schedules.values_mut() {
                 let reported = schedule.reported.take();
                 *schedule =

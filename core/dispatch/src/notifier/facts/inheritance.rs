@@ -156,6 +156,10 @@ impl<'c> HeldPage<'_, 'c> {
         }
         if self.is_over {
             heirs = self.lacking(cx, heirs, planned);
+            // An heir's entry may still have an earlier firing, and would take the page for that.
+            for heir in heirs.iter().filter(|heir| !is_same_integration(&heir.key, self.key)) {
+                cx.log.reopen(cx.state.now.wall, &heir.key, &[self.firing.hash]);
+            }
         }
         let keys = Vec::from_iter(BTreeSet::from_iter(heirs.into_iter().map(|heir| heir.key)));
         if keys.is_empty() { Inheritance::Delivered } else { Inheritance::Moves(keys) }
@@ -180,6 +184,15 @@ impl<'c> HeldPage<'_, 'c> {
                 .is_some_and(|route| cx.state.config.muted_by(route, cx.state.now.wall).is_empty())
         };
         self.firing.has_reached_anybody(cx) || self.other_holders(cx, &[]).iter().any(is_unmuted)
+    }
+
+    /// Returns whether nobody has got the watched firing, and another key has a pending page for it
+    /// that a time interval can still end. An old page that yielded to that one could be lost.
+    pub(crate) fn awaits_pending_page(&self, cx: &Context<'c>) -> bool {
+        let can_end = |holder: &Heir<'_>| {
+            holder.can_be_muted() && cx.log.backlog(&holder.key).has_page(self.firing.hash)
+        };
+        !self.firing.has_reached_anybody(cx) && self.other_holders(cx, &[]).iter().any(can_end)
     }
 
     /// Returns the heirs that neither have got the firing nor will get it by another page, and one

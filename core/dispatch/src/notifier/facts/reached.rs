@@ -60,8 +60,7 @@ impl<'a> Firing<'a> {
     }
 
     fn new(cx: &Context<'a>, hash: u64, alert: &Alert, routes: &[RouteId]) -> Self {
-        // An alert that is posted with only an end gets that as its start too.
-        let has_start = alert.starts_at.at != alert.ends_at.at;
+        let has_start = firing::has_start(alert);
         let spread = if has_start { Duration::ZERO } else { firing::POST_SPREAD };
         Self {
             hash,
@@ -118,9 +117,13 @@ impl<'a> Firing<'a> {
             // An entry that has the alert as firing can be older than the start: the alert has
             // flapped between two flushes, or the start is unknown. It counts, unless it may be
             // left over from yesterday's firing. That happens if a time interval has held the
-            // resolution, and at a step that gets no resolutions.
-            let may_be_left_over = (route.has_time_intervals() && self.has_start)
-                || (route.receiver != key.receiver && !cx.state.config.sends_resolved(key));
+            // resolution, and at an integration that gets no resolutions.
+            let may_be_left_over = if cx.state.config.sends_resolved(key) {
+                self.has_start && route.has_time_intervals()
+            } else {
+                let is_step = route.receiver != key.receiver;
+                self.has_start || is_step || cx.log.has_departed(key, self.hash)
+            };
             if !may_be_left_over
                 && cx.log.delivered_at(key, self.hash).is_some()
                 && !self.has_page(cx, key)

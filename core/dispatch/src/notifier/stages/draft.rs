@@ -377,8 +377,7 @@ impl Rules<'_> {
     /// Returns whether the destination has got an alert's current firing under a former group key
     /// or receiver name. Its page then only renews that, and is pointless once the alert is over.
     fn is_inherited(&self, copy: &NotificationAlert) -> bool {
-        // An alert that is posted with only an end gets that as its start too, which says nothing.
-        let has_start = copy.alert.starts_at.at != copy.alert.ends_at.at;
+        let has_start = firing::has_start(&copy.alert);
         let is_current = |at| !has_start || at >= firing::earliest_start(&copy.alert);
         self.entry.and_then(|entry| entry.inherited_at(copy.hash)).is_some_and(is_current)
             && !has(self.contested, copy.hash)

@@ -4,7 +4,7 @@
 
 use campana_sim_world::Behaviour;
 
-use super::{DAY, HOUR, Test, old_pages::SLOW_GOSSIP};
+use super::{DAY, HOUR, Test, old_pages::SLOW_GOSSIP, without_resolved};
 
 /// A time at which the undelivered page is pending, and two at which it is old. At the last one,
 /// the log entries have expired.
@@ -193,6 +193,32 @@ fn an_earlier_firing_is_no_evidence() {
 }
 
 #[test]
+fn an_earlier_firing_is_no_evidence_at_a_receiver_that_gets_no_resolutions() {
+    let with = |routes: &[&str]| without_resolved(&routed(routes));
+    for (at, has_start) in [(PENDING, true), (OLD, true), (PENDING, false), (OLD, false)] {
+        let mut test = Test::new(1, &with(&["dead, group_by: [instance]", "chat"]), &[]);
+        // It keeps the group of `chat` open, whose entry so takes the second firing for the first.
+        test.post(0, "A/b", 0.0, DAY);
+        for start in [0.0, 1000.0] {
+            for (second, end) in [(start, start + 240.0), (start + 100.0, start + 100.0)] {
+                test.until(second);
+                if has_start {
+                    test.post(0, "A/a", start, end);
+                } else {
+                    test.post_without_start(0, end);
+                }
+            }
+            test.until(start + 200.0);
+            test.set("dead", Behaviour::responds(503));
+        }
+        test.reload_at(1000.0 + at, &with(&["chat"]));
+        test.until(1000.0 + at + 600.0);
+        let pages = test.alerts("chat").into_iter().filter(|alerts| alerts.contains("+A/a"));
+        assert_eq!(pages.count(), 2, "{at}, {has_start}");
+    }
+}
+
+#[test]
 fn a_delivery_that_only_a_peer_has_made_is_evidence() {
     for at in [PENDING, OLD] {
         // The second member cannot reach `chat`, and outlives the first.
@@ -238,6 +264,32 @@ fn a_page_that_only_a_new_key_has_caused_ends_with_its_alert() {
             test.reload_at(40.0, &routed(&[route]));
             test.recover_all_at(recovers_at);
             assert_eq!(test.alerts("chat"), PAGE, "{route}, {members}, {recovers_at}");
+        }
+    }
+}
+
+#[test]
+fn such_a_page_also_ends_if_the_edit_is_reverted() {
+    for route in ["chat2", "chat, group_by: [instance]"] {
+        for (members, restarts) in [(1, false), (1, true), (2, false)] {
+            // The edit is reverted before and after the end, and its own page may have arrived.
+            for (reverts_at, is_up) in [(60.0, false), (60.0, true), (PENDING, false)] {
+                let mut test = fired(members, &routed(&["chat"]), &[]);
+                test.until(20.0);
+                test.set("chat", Behaviour::responds(if is_up { 200 } else { 503 }));
+                test.reload_at(40.0, &routed(&[route]));
+                test.until(50.0);
+                test.set("chat", Behaviour::responds(503));
+                if restarts {
+                    test.restart_at(reverts_at, &routed(&["chat"]));
+                } else {
+                    test.reload_at(reverts_at, &routed(&["chat"]));
+                }
+                test.recover_all_at(reverts_at + 200.0);
+                let later = test.delivered("chat").into_iter().filter(|(at, _)| *at > 50);
+                let case = format!("{route}, {members}, {restarts}, {reverts_at}, {is_up}");
+                assert_eq!(Vec::from_iter(later.map(|(_, alerts)| alerts)), ["-A/a"], "{case}");
+            }
         }
     }
 }
@@ -371,6 +423,28 @@ fn a_time_interval_ends_an_old_page_if_somebody_has_got_the_alert_or_will() {
             assert_eq!(sent, [&PAGE[..], &NOTHING], "{members}, {then:?}, {down:?}");
             assert_eq!(test.abandoned(), 0);
         }
+    }
+}
+
+#[test]
+fn an_old_page_does_not_yield_to_a_pending_one_that_a_time_interval_then_ends() {
+    // With its long interval, the page of `chat` is still pending when the other one is old.
+    let chat = "chat, group_interval: 2h, mute_time_intervals: [later]";
+    let with = |routes: &[&str], [hours, later]: [&str; 2]| {
+        let later = format!("[{{name: later, time_intervals: [{{years: ['{later}']}}]}}, {{name");
+        routed(routes).replace("1999", hours).replacen("[{name", &later, 1)
+    };
+    let (never, always) = ("1999", "2000:2999");
+    let routes = ["dead, mute_time_intervals: [hours]", chat];
+    // The route of the old page is muted or removed.
+    for (then, heir) in [(&routes[..], "dead"), (&routes[1..], "chat")] {
+        let mut test = fired(1, &with(&routes, [never, never]), &["chat"]);
+        test.reload_at(OLD, &with(then, [always, never]));
+        test.reload_at(OLD + 600.0, &with(then, [always, always]));
+        test.recover_all_at(3.0 * HOUR);
+        test.reload_at(5.0 * HOUR, &with(then, [never, never]));
+        test.until(6.0 * HOUR);
+        assert_eq!(test.alerts(heir), PAGE, "{then:?}");
     }
 }
 

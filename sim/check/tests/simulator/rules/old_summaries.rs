@@ -162,6 +162,18 @@ fn a_refused_old_page_hides_no_later_outage() {
     }
 }
 
+#[test]
+fn a_refused_old_page_hides_no_broken_new_url() {
+    let mut test = refused(1, 404);
+    test.post_at(HOUR, "Other/a", HOUR, HOUR + 5.0);
+    test.until(2.0 * HOUR);
+    test.set("typo", Behaviour::responds(404));
+    test.fleet.reload(&config("", "").replace("//pager/", "//typo/")).expect("it loads");
+    test.until(2.5 * HOUR);
+    let health = test.health(0);
+    assert!(health["state"] == "fails" && health["waitingSince"].is_string(), "{health}");
+}
+
 /// Returns a test in which three receivers lack `count` alerts of 64 KiB each. Every tenth of them
 /// is critical. They all have one, or each has its own.
 fn large_pages(count: usize, are_shared: bool) -> Test {
