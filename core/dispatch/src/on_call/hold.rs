@@ -102,8 +102,9 @@ pub fn next_check(
     } else if !may_send_steps && stage != Stage::Lingering && last_step >= downtime.start {
         (now + READINESS_RECHECK, Stage::Held)
     } else if stage != Stage::Lingering && now < own_end(cx, entry) {
-        // While its last post is valid, it repeats, inhibits and pages like any alert.
-        (own_end(cx, entry), Stage::Held)
+        // While its last post is valid, it repeats, inhibits and pages like any alert. A post that
+        // outlasts the hour needs no hold.
+        (Some(own_end(cx, entry)).filter(|end| *end < sent_at + LINGER_TIME)?, Stage::Held)
     } else {
         (sent_at + LINGER_TIME, Stage::Lingering)
     };

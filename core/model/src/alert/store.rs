@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Alert, AlertBatch, PostedRef,
     batch::HASH_LANES,
-    firing::{LastPost, Transition, Update},
+    firing::{self, LastPost, Transition, Update},
     limit::NameLimit,
     silence_memo::SilenceMemo,
 };
@@ -117,10 +117,11 @@ impl Entry {
     }
 
     /// Returns when the alert began to fire. If a sender gives only ends, each post moves
-    /// [`Alert::starts_at`] into the future, so the first post stands for the start.
+    /// [`Alert::starts_at`] to its end, so the first post stands for the start.
     pub fn start(&self) -> Timestamp {
         let posted = self.alert.starts_at.at;
-        if posted > self.alert.updated_at { self.first_posted_at } else { posted }
+        let is_known = firing::has_start(&self.alert) && posted <= self.alert.updated_at;
+        if is_known { posted } else { self.first_posted_at }
     }
 
     /// Returns whether the alert fires only so that no false resolution is sent.

@@ -205,7 +205,8 @@ impl<'c> HeldPage<'_, 'c> {
     ) -> Vec<Heir<'c>> {
         self.firing.watch(cx);
         for heir in &heirs {
-            self.firing.note_delivery(cx, &heir.key, heir.key.group_key == self.key.group_key);
+            let sharing = heir.route.filter(|_| heir.key.group_key == self.key.group_key);
+            self.firing.note_delivery(cx, &heir.key, sharing);
         }
         let mut holders = self.other_holders(cx, planned);
         let other_count = holders.len();

@@ -31,6 +31,7 @@ use super::due;
 use crate::{
     context::Context,
     notification_log::{OldPage, Stage, group_key_of, keys_of},
+    route_mutes,
     sender::hash_of,
 };
 
@@ -42,6 +43,8 @@ pub(crate) struct Firing<'a> {
     pub(crate) start: Timestamp,
     /// Whether the sender has given a start. Otherwise `start` is just before the alert's end.
     has_start: bool,
+    /// The latest time at which it can have begun. The store knows that also without a start.
+    began: Timestamp,
     /// The routes that the alert has now.
     pub(crate) routes: Vec<&'a Route>,
 }
@@ -49,7 +52,10 @@ pub(crate) struct Firing<'a> {
 impl<'a> Firing<'a> {
     /// Returns the last firing of a stored alert.
     pub(crate) fn of_alert(cx: &Context<'a>, entry: &alert::Entry) -> Self {
-        Self::new(cx, entry.nflog_hash, &entry.alert, &entry.routes)
+        Self {
+            began: entry.start(),
+            ..Self::new(cx, entry.nflog_hash, &entry.alert, &entry.routes)
+        }
     }
 
     /// Returns the firing of an alert in a notification or an old page.
@@ -67,6 +73,7 @@ impl<'a> Firing<'a> {
             labels: alert.labels.clone(),
             start: firing::earliest_start(alert).min(alert.starts_at.at - spread),
             has_start,
+            began: firing::start(alert),
             routes: routes.iter().map(|id| cx.state.config.tree.route(*id)).collect(),
         }
     }
@@ -113,19 +120,11 @@ impl<'a> Firing<'a> {
         let with_page = keys.iter().filter(|(_, key)| self.has_page(cx, key));
         let groups = Vec::from_iter(with_page.map(|(_, key)| key.group_key.clone()));
         for (route, key) in &keys {
-            self.note_delivery(cx, key, groups.contains(&key.group_key));
+            self.note_delivery(cx, key, groups.contains(&key.group_key).then_some(route));
             // An entry that has the alert as firing can be older than the start: the alert has
-            // flapped between two flushes, or the start is unknown. It counts, unless it may be
-            // left over from yesterday's firing. That happens if a time interval has held the
-            // resolution, and at an integration that gets no resolutions.
-            let may_be_left_over = if cx.state.config.sends_resolved(key) {
-                self.has_start && route.has_time_intervals()
-            } else {
-                let is_step = route.receiver != key.receiver;
-                self.has_start || is_step || cx.log.has_departed(key, self.hash)
-            };
-            if !may_be_left_over
-                && cx.log.delivered_at(key, self.hash).is_some()
+            // flapped between two flushes, or the start is unknown.
+            if let Some(delivered_at) = cx.log.delivered_at(key, self.hash)
+                && !self.may_follow_unsent_end(cx, route, key, delivered_at)
                 && !self.has_page(cx, key)
                 && cx.lost_messages(key, self.hash).next().is_none()
             {
@@ -133,19 +132,41 @@ impl<'a> Firing<'a> {
             }
         }
         for key in Vec::from_iter(cx.log.digest_keys().into_iter().cloned()) {
-            self.note_delivery(cx, &key, false);
+            self.note_delivery(cx, &key, None);
         }
+    }
+
+    /// Returns whether an earlier firing may have left its group since it was delivered under a
+    /// key, without a resolution. The entry is then left over from that firing, and proves nothing.
+    fn may_follow_unsent_end(
+        &self,
+        cx: &Context<'_>,
+        route: &Route,
+        key: &Key,
+        delivered_at: Timestamp,
+    ) -> bool {
+        let config = cx.state.config;
+        // A step's receiver need not see the departure, and a restart forgets it.
+        let may_have_departed = || {
+            route.receiver != key.receiver
+                || cx.log.has_departed(key, self.hash)
+                || (self.has_start && delivered_at <= cx.state.downtime.period().start)
+        };
+        route_mutes::has_any(config, route, delivered_at..=self.began)
+            || (!config.sends_resolved(key) && may_have_departed())
     }
 
     /// Notes a delivery of the watched alert that the entry of a key shows.
     ///
     /// A resolution alone proves nothing, because an alert that is too short for a group is only
-    /// reported as resolved. But if the key `shares_group` with a page, the flush that has made
-    /// that page has made one for this key too.
-    pub(crate) fn note_delivery(&self, cx: &mut Context<'_>, key: &Key, shares_group: bool) {
+    /// reported as resolved. But if the key shares its group with a page, the flush that has made
+    /// that page has made one for this key too, unless the key's route, `sharing`, was muted.
+    pub(crate) fn note_delivery(&self, cx: &mut Context<'_>, key: &Key, sharing: Option<&Route>) {
         let resolved_at = || {
             let entry = cx.log.own_entry(key).filter(|entry| has(&entry.resolved, self.hash))?;
-            let is_proof = shares_group && cx.lost_messages(key, self.hash).next().is_none();
+            let is_proof =
+                !route_mutes::has_any(cx.state.config, sharing?, self.began..=entry.timestamp)
+                    && cx.lost_messages(key, self.hash).next().is_none();
             (is_proof && !self.has_page(cx, key)).then_some(entry.timestamp)
         };
         if let Some(at) = delivered_at(cx, key, self.hash).max(resolved_at()) {

@@ -219,6 +219,42 @@ fn an_earlier_firing_is_no_evidence_at_a_receiver_that_gets_no_resolutions() {
 }
 
 #[test]
+fn an_earlier_firing_is_no_evidence_if_a_time_interval_has_held_its_resolution() {
+    let mut test = Test::new(1, &routed(&["chat"]), &[]);
+    let [from, until] = [120.0, 1800.0].map(|at| test.fleet.stamp(test.began, at));
+    let hours =
+        format!("times: [{{start_time: '{}', end_time: '{}'}}]", &from[11..16], &until[11..16]);
+    let with = |routes: &[&str]| routed(routes).replace("years: ['1999']", &hours);
+    let chat = "chat, mute_time_intervals: [hours]";
+    test.reload_at(0.0, &with(&["dead", chat]));
+    for start in [0.0, 1000.0] {
+        test.until(start);
+        test.post_without_start(0, start + 300.0);
+        test.until(start + 500.0);
+        test.set("dead", Behaviour::responds(503));
+    }
+    test.reload_at(OLD, &with(&[chat]));
+    test.until(OLD + 100.0);
+    assert_eq!(test.alerts("chat"), [PAGE, PAGE].concat());
+}
+
+#[test]
+fn an_alert_that_flaps_between_two_flushes_has_reached_those_who_have_it_as_firing() {
+    let chat = "chat, mute_time_intervals: [hours]";
+    let as_is: fn(&str) -> String = str::to_owned;
+    for (edit, expected) in [(as_is, &PAGE[..]), (without_resolved, &PAGE[..1])] {
+        for at in [PENDING, OLD] {
+            let mut test = fired(1, &edit(&routed(&["dead", chat])), &[]);
+            test.post_at(5.0, "A/a", 0.0, 5.0);
+            test.post_at(10.0, "A/a", 10.0, 100.0);
+            test.reload_at(at, &edit(&routed(&[chat])));
+            test.until(at + 600.0);
+            assert_eq!(test.alerts("chat"), expected, "{at}");
+        }
+    }
+}
+
+#[test]
 fn a_delivery_that_only_a_peer_has_made_is_evidence() {
     for at in [PENDING, OLD] {
         // The second member cannot reach `chat`, and outlives the first.
