@@ -1,6 +1,6 @@
 //! When time intervals have muted a route in the past.
 
-use core::ops::RangeInclusive;
+use core::{iter::successors, ops::RangeInclusive};
 
 use campana_base::time::Timestamp;
 use campana_config::Config;
@@ -13,21 +13,30 @@ pub(crate) fn last_end(
     route: &Route,
     period: RangeInclusive<Timestamp>,
 ) -> Option<Timestamp> {
-    let names = route.mute_time_intervals.iter().chain(&route.active_time_intervals);
-    let next = |at| names.clone().filter_map(|name| config.intervals.next_boundary(name, at)).min();
-    let (mut from, mut ended) = (*period.start(), None);
-    while let Some(boundary) = next(from).filter(|boundary| boundary <= period.end()) {
-        if !config.muted_by(route, from).is_empty() {
-            ended = Some(boundary);
-        }
-        from = boundary;
-    }
-    ended
+    let mut was_muted = false;
+    let ends = states(config, route, period)
+        .filter(|(_, is_muted)| core::mem::replace(&mut was_muted, *is_muted));
+    ends.map(|(at, _)| at).last()
 }
 
-/// Returns whether time intervals have muted a route at some time of a period.
+/// Returns whether time intervals have muted a route at some time of a period. A sender's start can
+/// make that decades long, so the search stops at the first mute.
 pub(crate) fn has_any(config: &Config, route: &Route, period: RangeInclusive<Timestamp>) -> bool {
-    !period.is_empty()
-        && (!config.muted_by(route, *period.end()).is_empty()
-            || last_end(config, route, period).is_some())
+    states(config, route, period).any(|(_, is_muted)| is_muted)
+}
+
+/// Returns the start of a period and each boundary of a route's time intervals in it, with whether
+/// the route is muted from then on.
+fn states(
+    config: &Config,
+    route: &Route,
+    period: RangeInclusive<Timestamp>,
+) -> impl Iterator<Item = (Timestamp, bool)> {
+    let names = route.mute_time_intervals.iter().chain(&route.active_time_intervals);
+    let next = move |at: &Timestamp| {
+        names.clone().filter_map(|name| config.intervals.next_boundary(name, *at)).min()
+    };
+    successors(Some(*period.start()), next)
+        .take_while(move |at| at <= period.end())
+        .map(|at| (at, !config.muted_by(route, at).is_empty()))
 }
