@@ -40,6 +40,7 @@ pub mod recorded;
 mod replies;
 pub(crate) mod resolve;
 mod rollback;
+mod route_mutes;
 #[cfg(test)]
 mod scope_tests;
 mod secret_files;
@@ -262,17 +263,6 @@ impl Config {
         self.templates = self.templates.map(|set| set.in_zone(local));
         self.local = local.clone();
         self
-    }
-
-    /// Returns the time intervals that mute a route's groups at a given time: its active time
-    /// intervals if none of them matches, and its mute time intervals that match.
-    pub fn muted_by(&self, route: &route::Route, at: Timestamp) -> Vec<Arc<str>> {
-        let active = &route.active_time_intervals;
-        let muting = self.intervals.holding(&route.mute_time_intervals, at);
-        if !active.is_empty() && self.intervals.holding(active, at).is_empty() {
-            return active.iter().cloned().chain(muting).collect();
-        }
-        muting
     }
 
     /// Returns the receiver with this name.

@@ -18,7 +18,6 @@ pub mod notification_log;
 pub mod notifier;
 pub mod on_call;
 pub mod pipeline;
-mod route_mutes;
 pub mod sender;
 pub mod state;
 pub mod submission;

@@ -141,16 +141,11 @@ impl<'a> Prediction<'a> {
     }
 
     fn find_open_period(&self, route: &Route) -> Option<Range<Timestamp>> {
-        let config = &self.view.config;
-        let next_boundary = |at: &Timestamp| {
-            let names = route.mute_time_intervals.iter().chain(route.active_time_intervals.iter());
-            names.filter_map(|name| config.intervals.next_boundary(name, *at)).min()
-        };
-        let is_open = |at: &Timestamp| config.muted_by(route, *at).is_empty();
-        let mut times = successors(Some(self.now), next_boundary);
-        let start = times.by_ref().take(BOUNDARIES_MAX).find(is_open)?;
-        let end = times.enumerate().find(|(count, at)| *count == BOUNDARIES_MAX || !is_open(at));
-        Some(start..end.map_or(Timestamp::MAX, |(_, at)| at))
+        let mut states = self.view.config.mute_states(route, self.now);
+        let (start, _) = states.by_ref().take(BOUNDARIES_MAX).find(|(_, is_muted)| !is_muted)?;
+        let end =
+            states.enumerate().find(|(count, (_, is_muted))| *count == BOUNDARIES_MAX || *is_muted);
+        Some(start..end.map_or(Timestamp::MAX, |(_, (at, _))| at))
     }
 
     fn firing(&self, alerts: &[AlertId]) -> impl Iterator<Item = (AlertId, &'a Entry)> {

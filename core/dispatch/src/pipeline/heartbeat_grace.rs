@@ -7,7 +7,6 @@ use campana_base::time::earliest;
 use campana_snapshot::metrics::Suppressed;
 
 use super::{Flush, Scratch, Sources, entry_of};
-use crate::route_mutes;
 
 /// Mutes the firing alerts of heartbeats whose mutes have just ended on schedule.
 #[inline]
@@ -26,8 +25,7 @@ fn mute(flush: &mut Flush<'_>, sources: Sources<'_>, scratch: &mut Scratch) {
         let alert = &entry_of(sources.alerts, id).alert;
         let grace = heartbeats.grace_of(&alert.labels);
         let Some(grace) = grace.filter(|_| !alert.is_resolved(flush.now)) else { continue };
-        let interval =
-            route_mutes::last_end(sources.config, flush.route, flush.tick - grace..=flush.tick);
+        let interval = sources.config.last_mute_end(flush.route, flush.tick - grace..=flush.tick);
         let period = flush.now - grace..=flush.now;
         let silence = sources.silences.scheduled_end(&alert.labels, period, &mut scratch.silences);
         let Some(ended) = interval.max(silence) else { continue };

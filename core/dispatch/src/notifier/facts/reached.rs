@@ -31,7 +31,6 @@ use super::due;
 use crate::{
     context::Context,
     notification_log::{OldPage, Stage, group_key_of, keys_of},
-    route_mutes,
     sender::hash_of,
 };
 
@@ -152,7 +151,7 @@ impl<'a> Firing<'a> {
                 || cx.log.has_departed(key, self.hash)
                 || (self.has_start && delivered_at <= cx.state.downtime.period().start)
         };
-        route_mutes::has_any(config, route, delivered_at..=self.began)
+        config.has_muted(route, delivered_at..=self.began)
             || (!config.sends_resolved(key) && may_have_departed())
     }
 
@@ -164,9 +163,8 @@ impl<'a> Firing<'a> {
     pub(crate) fn note_delivery(&self, cx: &mut Context<'_>, key: &Key, sharing: Option<&Route>) {
         let resolved_at = || {
             let entry = cx.log.own_entry(key).filter(|entry| has(&entry.resolved, self.hash))?;
-            let is_proof =
-                !route_mutes::has_any(cx.state.config, sharing?, self.began..=entry.timestamp)
-                    && cx.lost_messages(key, self.hash).next().is_none();
+            let is_proof = !cx.state.config.has_muted(sharing?, self.began..=entry.timestamp)
+                && cx.lost_messages(key, self.hash).next().is_none();
             (is_proof && !self.has_page(cx, key)).then_some(entry.timestamp)
         };
         if let Some(at) = delivered_at(cx, key, self.hash).max(resolved_at()) {
