@@ -13,7 +13,7 @@ use campana_model::{nflog::Key, route::Route};
 
 use super::{
     due,
-    reached::{Firing, destination, is_templated},
+    reached::{Firing, destination, is_templated, note_delivery},
 };
 use crate::{
     context::Context,
@@ -205,8 +205,7 @@ impl<'c> HeldPage<'_, 'c> {
     ) -> Vec<Heir<'c>> {
         self.firing.watch(cx);
         for heir in &heirs {
-            let sharing = heir.route.filter(|_| heir.key.group_key == self.key.group_key);
-            self.firing.note_delivery(cx, &heir.key, sharing);
+            note_delivery(cx, &heir.key, self.firing.hash);
         }
         let mut holders = self.other_holders(cx, planned);
         let other_count = holders.len();

@@ -23,7 +23,7 @@ use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
 use campana_model::{
     alert::{self, Alert, firing},
-    nflog::{Key, hashes::has},
+    nflog::Key,
     route::Route,
 };
 
@@ -115,11 +115,8 @@ impl<'a> Firing<'a> {
             return;
         }
         cx.log.watch(self.hash, self.start);
-        let keys = self.keys(cx);
-        let with_page = keys.iter().filter(|(_, key)| self.has_page(cx, key));
-        let groups = Vec::from_iter(with_page.map(|(_, key)| key.group_key.clone()));
-        for (route, key) in &keys {
-            self.note_delivery(cx, key, groups.contains(&key.group_key).then_some(route));
+        for (route, key) in &self.keys(cx) {
+            note_delivery(cx, key, self.hash);
             // An entry that has the alert as firing can be older than the start: the alert has
             // flapped between two flushes, or the start is unknown.
             if let Some(delivered_at) = cx.log.delivered_at(key, self.hash)
@@ -131,7 +128,7 @@ impl<'a> Firing<'a> {
             }
         }
         for key in Vec::from_iter(cx.log.digest_keys().into_iter().cloned()) {
-            self.note_delivery(cx, &key, None);
+            note_delivery(cx, &key, self.hash);
         }
     }
 
@@ -153,23 +150,6 @@ impl<'a> Firing<'a> {
         };
         config.has_muted(route, delivered_at..=self.began)
             || (!config.sends_resolved(key) && may_have_departed())
-    }
-
-    /// Notes a delivery of the watched alert that the entry of a key shows.
-    ///
-    /// A resolution alone proves nothing, because an alert that is too short for a group is only
-    /// reported as resolved. But if the key shares its group with a page, the flush that has made
-    /// that page has made one for this key too, unless the key's route, `sharing`, was muted.
-    pub(crate) fn note_delivery(&self, cx: &mut Context<'_>, key: &Key, sharing: Option<&Route>) {
-        let resolved_at = || {
-            let entry = cx.log.own_entry(key).filter(|entry| has(&entry.resolved, self.hash))?;
-            let is_proof = !cx.state.config.has_muted(sharing?, self.began..=entry.timestamp)
-                && cx.lost_messages(key, self.hash).next().is_none();
-            (is_proof && !self.has_page(cx, key)).then_some(entry.timestamp)
-        };
-        if let Some(at) = delivered_at(cx, key, self.hash).max(resolved_at()) {
-            note(cx, key, self.hash, at);
-        }
     }
 
     /// Returns whether anybody has got the watched firing.
@@ -242,9 +222,15 @@ pub fn note_deliveries(cx: &mut Context<'_>, key: &Key) {
     let inherited = notes.inherited.iter().map(|(hash, _)| *hash);
     let named = entry.firing.iter().copied().chain(resolved).chain(inherited);
     for hash in Vec::from_iter(named.filter(|hash| cx.log.reached().is_watched(*hash))) {
-        if let Some(at) = delivered_at(cx, key, hash) {
-            note(cx, key, hash, at);
-        }
+        note_delivery(cx, key, hash);
+    }
+}
+
+/// Notes a delivery of a watched alert that the entry of a key shows. A resolution alone proves
+/// nothing, because an alert that is too short for a group is only reported as resolved.
+pub(crate) fn note_delivery(cx: &mut Context<'_>, key: &Key, hash: u64) {
+    if let Some(at) = delivered_at(cx, key, hash) {
+        note(cx, key, hash, at);
     }
 }
 

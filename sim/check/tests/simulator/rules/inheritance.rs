@@ -220,22 +220,46 @@ fn an_earlier_firing_is_no_evidence_at_a_receiver_that_gets_no_resolutions() {
 
 #[test]
 fn an_earlier_firing_is_no_evidence_if_a_time_interval_has_held_its_resolution() {
-    let mut test = Test::new(1, &routed(&["chat"]), &[]);
-    let [from, until] = [120.0, 1800.0].map(|at| test.fleet.stamp(test.began, at));
-    let hours =
-        format!("times: [{{start_time: '{}', end_time: '{}'}}]", &from[11..16], &until[11..16]);
-    let with = |routes: &[&str]| routed(routes).replace("years: ['1999']", &hours);
     let chat = "chat, mute_time_intervals: [hours]";
-    test.reload_at(0.0, &with(&["dead", chat]));
-    for start in [0.0, 1000.0] {
-        test.until(start);
-        test.post_without_start(0, start + 300.0);
-        test.until(start + 500.0);
-        test.set("dead", Behaviour::responds(503));
+    // The edit that removes the dead receiver may remove the time interval too.
+    for then in [chat, "chat"] {
+        let mut test = Test::new(1, &routed(&["chat"]), &[]);
+        let [from, until] = [120.0, 1800.0].map(|at| test.fleet.stamp(test.began, at));
+        let hours =
+            format!("times: [{{start_time: '{}', end_time: '{}'}}]", &from[11..16], &until[11..16]);
+        let with = |routes: &[&str]| routed(routes).replace("years: ['1999']", &hours);
+        test.reload_at(0.0, &with(&["dead", chat]));
+        for start in [0.0, 1000.0] {
+            test.until(start);
+            test.post_without_start(0, start + 300.0);
+            test.until(start + 500.0);
+            test.set("dead", Behaviour::responds(503));
+        }
+        test.reload_at(OLD, &with(&[then]));
+        test.until(OLD + 100.0);
+        assert_eq!(test.alerts("chat"), [PAGE, PAGE].concat(), "{then}");
     }
-    test.reload_at(OLD, &with(&[chat]));
-    test.until(OLD + 100.0);
-    assert_eq!(test.alerts("chat"), [PAGE, PAGE].concat());
+}
+
+#[test]
+fn a_resolution_alone_is_no_evidence() {
+    // The routes have one group key, but the alert begins and ends between two flushes of `chat`.
+    let chat = "chat, group_interval: 300s";
+    for (members, at, restarts) in CASES {
+        let mut test = Test::new(members, &routed(&["dead", chat]), &SLOW_GOSSIP);
+        (0..members as usize).for_each(|member| test.post(member, "A/b", 0.0, 2.0 * DAY));
+        test.until(10.0);
+        test.set("dead", Behaviour::responds(503));
+        test.post_at(10.0, "A/a", 10.0, 100.0);
+        if restarts {
+            test.restart_at(at, &routed(&[chat]));
+        } else {
+            test.reload_at(at, &routed(&[chat]));
+        }
+        test.until(at + 900.0);
+        let pages = test.alerts("chat").into_iter().filter(|alerts| alerts.contains("+A/a"));
+        assert_eq!(pages.count(), 1, "{members} members, at {at}, restart: {restarts}");
+    }
 }
 
 #[test]
