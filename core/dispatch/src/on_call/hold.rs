@@ -97,16 +97,16 @@ pub fn next_check(
     let downtime = cx.state.downtime.period();
     // A step that fell due during a downtime is sent after it.
     let sent_at = if last_step < downtime.start { last_step } else { last_step.max(downtime.end) };
+    let (own_end, lingers_until) = (own_end(cx, entry), sent_at + LINGER_TIME);
     let (at, stage) = if now < last_step {
         (last_step, Stage::Held)
     } else if !may_send_steps && stage != Stage::Lingering && last_step >= downtime.start {
         (now + READINESS_RECHECK, Stage::Held)
-    } else if stage != Stage::Lingering && now < own_end(cx, entry) {
-        // While its last post is valid, it repeats, inhibits and pages like any alert. A post that
-        // outlasts the hour needs no hold.
-        (Some(own_end(cx, entry)).filter(|end| *end < sent_at + LINGER_TIME)?, Stage::Held)
+    } else if stage != Stage::Lingering && now < own_end {
+        // While its last post is valid, it repeats, inhibits and pages like any alert.
+        (own_end.min(lingers_until), Stage::Held)
     } else {
-        (sent_at + LINGER_TIME, Stage::Lingering)
+        (lingers_until, Stage::Lingering)
     };
     let at = at.min(now + CHECK_INTERVAL_MAX);
     (now < at).then_some(Check { at, stage })

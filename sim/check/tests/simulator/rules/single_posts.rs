@@ -201,6 +201,26 @@ fn a_post_shortly_before_the_last_step_repeats_and_inhibits_until_its_own_timeou
 }
 
 #[test]
+fn a_post_whose_timeout_outlasts_the_hour_repeats_until_that_timeout() {
+    let global = "global: {resolve_timeout: 2h}\n";
+    let mut test = Test::new(1, &escalating("repeat_interval: 3630s", global, STEPS), &[]);
+    test.post_untimed(0.0, &[0], "A/a");
+    test.until(3.0 * HOUR);
+    test.assert_delivered("pager", &[(1, "+A/a"), (3661, "+A/a"), (7201, "-A/a")]);
+    assert_eq!(test.logged(0, "SinglePostHeld"), [""; 0]);
+}
+
+#[test]
+fn a_longer_timeout_does_not_release_a_post_whose_real_end_has_passed() {
+    let mut test = start(1);
+    test.post_untimed(0.0, &[0], "A/a");
+    test.until(700.0);
+    test.fleet.reload(&escalating("", "global: {resolve_timeout: 2h}\n", STEPS)).expect("it loads");
+    test.until(3.0 * HOUR);
+    test.assert_delivered("lead", &[(1201, "+A/a"), (4801, "-A/a")]);
+}
+
+#[test]
 fn a_post_after_the_last_step_pages_and_escalates_as_a_new_firing() {
     for members in [&[0][..], &[0, 1, 2]] {
         let mut test = start(members.len() as u32);
