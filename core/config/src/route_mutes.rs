@@ -50,12 +50,4 @@ impl Config {
             .filter(|(_, is_muted)| core::mem::replace(&mut was_muted, *is_muted));
         ends.map(|(at, _)| at).last()
     }
-
-    /// Returns whether time intervals have muted a route at some time of a period.
-    #[doc(hidden)]
-    pub fn has_muted(&self, route: &Route, period: RangeInclusive<Timestamp>) -> bool {
-        self.mute_states(route, *period.start())
-            .take_while(|(at, _)| at <= period.end())
-            .any(|(_, is_muted)| is_muted)
-    }
 }

@@ -429,6 +429,10 @@ impl NotificationLog {
         if !absent.is_empty() {
             self.absent.insert(key.clone(), absent);
         }
+        if !notes.muted.is_empty() && self.own_entry(key).is_none() {
+            // The new entry is for a destination that may have got none of those alerts.
+            notes.muted.clear();
+        }
         self.has_had_deferred |= !deferred.is_empty();
         notes.deferred = deferred;
         nflog::wire::remove_unknown_fields(&mut data);
@@ -686,9 +690,10 @@ impl NotificationLog {
         let entry = self.get(key).unwrap_or(&nothing);
         let mut marked = entry.with_unconfirmed(next(entry.timestamp), hashes);
         let hashes = sorted(hashes.to_vec());
-        let Notes { carried, inherited, .. } = marked.notes_mut();
-        carried.retain(|(hash, _)| !has(&hashes, *hash));
-        inherited.retain(|(hash, _)| !has(&hashes, *hash));
+        let Notes { carried, inherited, muted, .. } = marked.notes_mut();
+        for list in [&mut *carried, &mut *inherited, muted] {
+            list.retain(|(hash, _)| !has(&hashes, *hash));
+        }
         match uncertainty {
             Uncertainty::Delivery => {}
             Uncertainty::Firing => {
@@ -717,10 +722,26 @@ impl NotificationLog {
     }
 
     /// Returns when an alert was last known to fire, if all recipients under a key have got it as
-    /// firing, and no resolution since.
+    /// firing, and no resolution has been sent or held since.
     pub(crate) fn delivered_at(&self, key: &Key, hash: u64) -> Option<Timestamp> {
-        let entry = self.own_entry(key).filter(|entry| !entry.defers(hash))?;
+        let is_current =
+            |entry: &&Notified| !entry.defers(hash) && entry.fired_before_mute(hash).is_none();
+        let entry = self.own_entry(key).filter(is_current)?;
         if entry.fires(hash) { entry.last_fired(hash) } else { entry.inherited_at(hash) }
+    }
+
+    /// Records that a time interval holds the resolutions of some alerts. Those stay as they are in
+    /// the entry, which would otherwise pass for evidence of their next firings.
+    pub(super) fn hold_resolutions(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
+        let delivered = |hash: &u64| Some((*hash, self.delivered_at(key, *hash)?));
+        let mut held = BTreeMap::from_iter(hashes.iter().filter_map(delivered));
+        let Some(mut entry) = self.get(key).filter(|_| !held.is_empty()).cloned() else { return };
+        for &(hash, at) in &entry.notes().muted {
+            held.entry(hash).or_insert(at);
+        }
+        entry.notes_mut().muted = Vec::from_iter(held);
+        let expires_at = entry.expires_at.max(now);
+        self.renew(now, key, entry, expires_at);
     }
 
     /// Returns the entry of a key, unless it may be that of another integration or destination.

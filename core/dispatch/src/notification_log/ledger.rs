@@ -127,9 +127,10 @@ impl NotificationLog {
                 // A receipt has failed, so the entry must stop counting the alerts as delivered.
                 // Without an entry they are marked too, since the receiver may have seen them.
                 let counts_any_as_delivered = |entry: &Notified| {
-                    alerts
-                        .iter()
-                        .any(|&hash| entry.fires(hash) || entry.inherited_at(hash).is_some())
+                    alerts.iter().any(|&hash| {
+                        entry.fires(hash)
+                            || entry.inherited_at(hash).or(entry.fired_before_mute(hash)).is_some()
+                    })
                 };
                 if self.get(key).is_none_or(counts_any_as_delivered) {
                     self.mark_unconfirmed(now, key, alerts);

@@ -71,6 +71,10 @@ impl Successor<'_> {
             let departed = self.departed.and_then(|departed| departed.get(&hash));
             // `None` if the alert is not in the group.
             let is_muted = others.get(&hash).map(|entry| self.is_muted(entry));
+            if let Some(old) = old.filter(|old| is_muted.is_some() && !old.defers(hash)) {
+                let newly = fired_at.filter(|_| is_muted == Some(true));
+                notes.muted.extend(old.fired_before_mute(hash).or(newly).map(|at| (hash, at)));
+            }
             match (is_muted, fired_at) {
                 (Some(true), _) => notes.unconfirmed.push(hash),
                 (Some(_), None) => {
@@ -116,6 +120,7 @@ impl Successor<'_> {
         carried.sort_unstable();
         notes.unconfirmed.sort_unstable();
         notes.kept.sort_unstable();
+        notes.muted.sort_unstable();
         if has_resolutions && (old.is_some() || !sent.resolved.is_empty()) {
             notes.resolutions = self.resolutions(old.unwrap_or(&Notified::empty(at, at)), ended);
             for resolution in &mut notes.resolutions {
@@ -191,7 +196,10 @@ impl Successor<'_> {
             Resolution {
                 hash: copy.hash,
                 at: firing::known_until(&copy.alert),
-                was_delivered: old.was_delivered(copy.hash),
+                was_delivered: match old.fired_before_mute(copy.hash) {
+                    Some(at) => at >= firing::earliest_start(&copy.alert),
+                    None => old.was_delivered(copy.hash),
+                },
             }
         }));
         all.sort_unstable_by_key(|resolution| (resolution.hash, Reverse(*resolution)));

@@ -26,6 +26,8 @@ pub(crate) const KEPT: &str = "campana/kept";
 const CARRIED: &str = "campana/carried";
 /// Pairs of a hash and a time: [`Notes::inherited`].
 const INHERITED: &str = "campana/inherited";
+/// Pairs of a hash and a time: [`Notes::muted`].
+const MUTED: &str = "campana/muted";
 /// Pairs of a hash and a time: [`Notes::resolutions`].
 const RESOLUTIONS: &str = "campana/resolutions";
 /// The hashes among them that may never have been delivered as firing.
@@ -172,6 +174,7 @@ fn take_notes(entry: &mut Entry) -> Notes {
         kept: take_pairs(data, KEPT),
         carried: take_pairs(data, CARRIED),
         inherited: take_pairs(data, INHERITED),
+        muted: take_pairs(data, MUTED),
         lineage: take_numbers(data, LINEAGE).into_iter().map(time).collect(),
         resolutions: take_pairs(data, RESOLUTIONS).into_iter().map(resolution).collect(),
         deferred: deferred.collect(),
@@ -182,10 +185,20 @@ fn take_notes(entry: &mut Entry) -> Notes {
 }
 
 fn put_notes(data: &mut Data, notes: &Notes) {
-    let Notes { unconfirmed, kept, carried, inherited, lineage, resolutions, deferred, reach } =
-        notes;
+    let Notes {
+        unconfirmed,
+        kept,
+        carried,
+        inherited,
+        muted,
+        lineage,
+        resolutions,
+        deferred,
+        reach,
+    } = notes;
     put_numbers(data, UNCONFIRMED, unconfirmed.iter().copied());
-    for (name, pairs) in [(KEPT, kept), (CARRIED, carried), (INHERITED, inherited)] {
+    for (name, pairs) in [(KEPT, kept), (CARRIED, carried), (INHERITED, inherited), (MUTED, muted)]
+    {
         put_numbers(data, name, pairs.iter().flat_map(|(hash, at)| [*hash, number(*at)]));
     }
     put_numbers(data, LINEAGE, lineage.iter().copied().map(number));
@@ -288,6 +301,7 @@ mod tests {
             ("campana/destinations", &format!("{nine}{one}{two}")),
             ("campana/inherited", &format!("{three}{two}")),
             ("campana/kept", &format!("{one}{three}")),
+            ("campana/muted", &format!("{three}{one}")),
             ("campana/resolutions", &format!("{two}{nine}")),
             ("campana/resolutions-unsure", &two),
             ("campana/unsure", &three),
@@ -298,6 +312,7 @@ mod tests {
             kept: vec![(1, time(3))],
             carried: vec![(1, time(2))],
             inherited: vec![(3, time(2))],
+            muted: vec![(3, time(1))],
             lineage: vec![time(9)],
             resolutions: vec![Resolution { hash: 2, at: time(9), was_delivered: false }],
             deferred: vec![

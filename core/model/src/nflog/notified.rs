@@ -66,6 +66,9 @@ pub struct Notes {
     /// The unconfirmed alerts that the destination has got under a former group key or receiver
     /// name, with the time at which they were last known to fire then.
     pub inherited: Vec<(u64, Timestamp)>,
+    /// The delivered alerts that a mute has since kept out of a notification, or whose resolution
+    /// it holds, with the time at which they were last known to fire before.
+    pub muted: Vec<(u64, Timestamp)>,
     /// The entry's own timestamp, then those of the earlier entries that its writer knew.
     /// Alertmanager copies it into new entries, so the first shows whether it belongs to this one.
     pub lineage: Vec<Timestamp>,
@@ -143,6 +146,7 @@ static NO_NOTES: Notes = Notes {
     kept: Vec::new(),
     carried: Vec::new(),
     inherited: Vec::new(),
+    muted: Vec::new(),
     lineage: Vec::new(),
     resolutions: Vec::new(),
     deferred: Vec::new(),
@@ -270,6 +274,15 @@ impl Notified {
         let (_, at) = inherited[inherited.binary_search_by_key(&hash, |(own, _)| *own).ok()?];
         // A writer that does not know the list passes it on unchanged.
         self.is_unconfirmed(hash).then_some(at)
+    }
+
+    /// Returns the time of an alert in [`Notes::muted`]. The entry proves nothing about a firing
+    /// that has begun later.
+    pub fn fired_before_mute(&self, hash: u64) -> Option<Timestamp> {
+        let muted = &self.notes().muted;
+        let (_, at) = muted[muted.binary_search_by_key(&hash, |(own, _)| *own).ok()?];
+        // A writer that does not know the list passes it on unchanged.
+        (self.is_open(hash) && self.last_fired(hash) < Some(at + SAME_WITHIN)).then_some(at)
     }
 
     /// Returns the recorded resolution of the alert with a hash.

@@ -49,6 +49,7 @@ impl Engine {
         if cx.has_peers() {
             dispatcher::close_forgotten(&cx.state, cx.log, id);
         }
+        notifier::watch_resolved(&mut cx, id);
         let state = &mut cx.state;
         notifier.withheld_mut().on_flush(id);
         let flush = dispatcher::select(state, cx.log, &config, id, tick);
@@ -82,9 +83,6 @@ impl Engine {
             notifier::continue_lists(&mut cx, id);
         }
         let steps = on_call.on_flush(&mut cx, &config, id, &flush, &in_progress.resolved);
-        if !in_progress.resolved.is_empty() {
-            notifier::watch_resolved(&mut cx, id, &in_progress.resolved);
-        }
         if !in_progress.resolved.is_empty() && cx.log.may_have_deferred() {
             notifier::withdraw_resolved_muted(&mut cx, id);
         }

@@ -204,6 +204,7 @@ impl<'c> HeldPage<'_, 'c> {
         planned: &[Key],
     ) -> Vec<Heir<'c>> {
         self.firing.watch(cx);
+        // An edit can have brought back a key that no route had when the watch began.
         for heir in &heirs {
             note_delivery(cx, &heir.key, self.firing.hash);
         }

@@ -15,7 +15,7 @@ use core::time::Duration;
 
 use campana_base::{
     hash::xxh64_seeded,
-    id::{AlertId, GroupId, RouteId},
+    id::{GroupId, RouteId},
     time::Timestamp,
 };
 use campana_config::{outline::IntegrationOutline, recipients::Path};
@@ -30,6 +30,7 @@ use campana_model::{
 use super::due;
 use crate::{
     context::Context,
+    dispatcher::resolved_members,
     notification_log::{OldPage, Stage, group_key_of, keys_of},
     sender::hash_of,
 };
@@ -42,8 +43,6 @@ pub(crate) struct Firing<'a> {
     pub(crate) start: Timestamp,
     /// Whether the sender has given a start. Otherwise `start` is just before the alert's end.
     has_start: bool,
-    /// The latest time at which it can have begun. The store knows that also without a start.
-    began: Timestamp,
     /// The routes that the alert has now.
     pub(crate) routes: Vec<&'a Route>,
 }
@@ -51,10 +50,7 @@ pub(crate) struct Firing<'a> {
 impl<'a> Firing<'a> {
     /// Returns the last firing of a stored alert.
     pub(crate) fn of_alert(cx: &Context<'a>, entry: &alert::Entry) -> Self {
-        Self {
-            began: entry.start(),
-            ..Self::new(cx, entry.nflog_hash, &entry.alert, &entry.routes)
-        }
+        Self::new(cx, entry.nflog_hash, &entry.alert, &entry.routes)
     }
 
     /// Returns the firing of an alert in a notification or an old page.
@@ -72,7 +68,6 @@ impl<'a> Firing<'a> {
             labels: alert.labels.clone(),
             start: firing::earliest_start(alert).min(alert.starts_at.at - spread),
             has_start,
-            began: firing::start(alert),
             routes: routes.iter().map(|id| cx.state.config.tree.route(*id)).collect(),
         }
     }
@@ -141,15 +136,13 @@ impl<'a> Firing<'a> {
         key: &Key,
         delivered_at: Timestamp,
     ) -> bool {
-        let config = cx.state.config;
         // A step's receiver need not see the departure, and a restart forgets it.
         let may_have_departed = || {
             route.receiver != key.receiver
                 || cx.log.has_departed(key, self.hash)
                 || (self.has_start && delivered_at <= cx.state.downtime.period().start)
         };
-        config.has_muted(route, delivered_at..=self.began)
-            || (!config.sends_resolved(key) && may_have_departed())
+        !cx.state.config.sends_resolved(key) && may_have_departed()
     }
 
     /// Returns whether anybody has got the watched firing.
@@ -191,11 +184,15 @@ impl<'a> Firing<'a> {
     }
 }
 
-/// Watches those `resolved` alerts of a flushing group that have an undelivered page. The flush is
-/// about to send their resolutions, with which the log forgets them.
+/// Watches the resolved alerts of a flushing group that have an undelivered page. The flush is
+/// about to send or to mute their resolutions, with which the log forgets them.
 #[inline]
-pub fn watch_resolved(cx: &mut Context<'_>, id: GroupId, resolved: &[(AlertId, Timestamp)]) {
+pub fn watch_resolved(cx: &mut Context<'_>, id: GroupId) {
     if cx.log.all_pending().next().is_none() && !cx.log.may_have_deferred() {
+        return;
+    }
+    let resolved = resolved_members(&cx.state, id, cx.state.now.wall);
+    if resolved.is_empty() {
         return;
     }
     let config = cx.state.config;
@@ -203,7 +200,7 @@ pub fn watch_resolved(cx: &mut Context<'_>, id: GroupId, resolved: &[(AlertId, T
     let own = cx.log.used_keys(config, config.tree.route(group.route), group.key.clone());
     let behind = Vec::from_iter(own.filter(|key| !cx.log.backlog(key).is_empty()));
     for (alert, _) in resolved {
-        let entry = cx.state.alert(*alert);
+        let entry = cx.state.alert(alert);
         let has_page = |key: &Key| cx.log.backlog(key).has_page(entry.nflog_hash);
         let has_page_elsewhere =
             || entry.routes.len() > 1 && cx.log.alert_keys(config, entry).any(|key| has_page(&key));
@@ -219,8 +216,8 @@ pub fn note_deliveries(cx: &mut Context<'_>, key: &Key) {
     let Some(entry) = cx.log.get(key) else { return };
     let notes = entry.notes();
     let resolved = notes.resolutions.iter().map(|resolution| resolution.hash);
-    let inherited = notes.inherited.iter().map(|(hash, _)| *hash);
-    let named = entry.firing.iter().copied().chain(resolved).chain(inherited);
+    let earlier = notes.inherited.iter().chain(&notes.muted).map(|(hash, _)| *hash);
+    let named = entry.firing.iter().copied().chain(resolved).chain(earlier);
     for hash in Vec::from_iter(named.filter(|hash| cx.log.reached().is_watched(*hash))) {
         note_delivery(cx, key, hash);
     }
@@ -263,7 +260,7 @@ fn delivered_at(cx: &Context<'_>, key: &Key, hash: u64) -> Option<Timestamp> {
     let entry = cx.log.own_entry(key).filter(|entry| !entry.defers(hash))?;
     let is_lacked =
         cx.log.old_pages().unsent(key, hash).is_some_and(|old| !old.recipients.is_empty());
-    let firing_at = cx.log.delivered_at(key, hash);
+    let firing_at = cx.log.delivered_at(key, hash).or(entry.fired_before_mute(hash));
     // The log records a lost message as delivered, and its resolution too, so only a later send
     // counts. Members stamp one send up to `POST_SPREAD` apart.
     if let Some(lost_at) = cx.lost_messages(key, hash).map(|(_, message)| message.as_of).max() {

@@ -218,16 +218,21 @@ fn an_earlier_firing_is_no_evidence_at_a_receiver_that_gets_no_resolutions() {
     }
 }
 
+/// Returns [`routed`] with the time interval `hours` from second 120 to 1800, in whole minutes.
+fn with_hours(test: &Test) -> impl Fn(&[&str]) -> String + use<> {
+    let [from, until] = [120.0, 1800.0].map(|at| test.fleet.stamp(test.began, at));
+    let hours =
+        format!("times: [{{start_time: '{}', end_time: '{}'}}]", &from[11..16], &until[11..16]);
+    move |routes| routed(routes).replace("years: ['1999']", &hours)
+}
+
 #[test]
 fn an_earlier_firing_is_no_evidence_if_a_time_interval_has_held_its_resolution() {
     let chat = "chat, mute_time_intervals: [hours]";
     // The edit that removes the dead receiver may remove the time interval too.
     for then in [chat, "chat"] {
         let mut test = Test::new(1, &routed(&["chat"]), &[]);
-        let [from, until] = [120.0, 1800.0].map(|at| test.fleet.stamp(test.began, at));
-        let hours =
-            format!("times: [{{start_time: '{}', end_time: '{}'}}]", &from[11..16], &until[11..16]);
-        let with = |routes: &[&str]| routed(routes).replace("years: ['1999']", &hours);
+        let with = with_hours(&test);
         test.reload_at(0.0, &with(&["dead", chat]));
         for start in [0.0, 1000.0] {
             test.until(start);
@@ -238,6 +243,87 @@ fn an_earlier_firing_is_no_evidence_if_a_time_interval_has_held_its_resolution()
         test.reload_at(OLD, &with(&[then]));
         test.until(OLD + 100.0);
         assert_eq!(test.alerts("chat"), [PAGE, PAGE].concat(), "{then}");
+    }
+}
+
+#[test]
+fn a_held_resolution_parts_two_firings_at_a_peer_and_after_a_restart() {
+    let chat = "chat, group_by: [instance], mute_time_intervals: [hours]";
+    for (members, restarts) in [(1, false), (1, true), (2, false)] {
+        // The time interval can be gone before a flush sees the end of the second firing.
+        for route in [chat, "chat, group_by: [instance]"] {
+            let mut test = Test::new(members, &routed(&["chat"]), &SLOW_GOSSIP);
+            let with = with_hours(&test);
+            test.reload_at(0.0, &with(&["dead", chat]));
+            test.post_at(0.0, "A/a", 0.0, 300.0);
+            test.until(500.0);
+            test.set("dead", Behaviour::responds(503));
+            test.post_at(1000.0, "A/a", 1000.0, 1295.0);
+            if restarts {
+                test.restart_at(1100.0, &with(&["dead", chat]));
+            }
+            test.post_at(1200.0, "A/a", 1000.0, 1200.0);
+            test.reload_at(1200.0, &with(&["dead", route]));
+            test.reload_at(OLD, &with(&[route]));
+            test.until(OLD + 100.0);
+            assert_eq!(test.alerts("chat"), [PAGE, PAGE].concat(), "{members} {restarts} {route}");
+        }
+    }
+}
+
+#[test]
+fn a_firing_whose_resolution_a_time_interval_has_held_is_evidence() {
+    let chat = "chat, mute_time_intervals: [hours]";
+    for (members, at, _) in CASES {
+        let mut test = Test::new(members, &routed(&["chat"]), &SLOW_GOSSIP);
+        let with = with_hours(&test);
+        test.set("dead", Behaviour::responds(503));
+        test.reload_at(0.0, &with(&["dead", chat]));
+        test.post_at(0.0, "A/a", 0.0, 300.0);
+        test.reload_at(at, &with(&[chat]));
+        test.until(at + HOUR);
+        assert_eq!(test.alerts("chat"), PAGE, "{members} at {at}");
+    }
+}
+
+#[test]
+fn a_time_interval_that_is_over_does_not_turn_a_flap_into_two_firings() {
+    let chat = "chat, mute_time_intervals: [hours]";
+    let mut test = Test::new(1, &routed(&["chat"]), &[]);
+    let with = with_hours(&test);
+    test.set("dead", Behaviour::responds(503));
+    test.reload_at(0.0, &with(&["dead", chat]));
+    test.post_at(0.0, "A/a", 0.0, HOUR);
+    test.post_at(2000.0, "A/a", 0.0, 2000.0);
+    test.post_at(2001.0, "A/a", 2001.0, 2100.0);
+    test.reload_at(OLD, &with(&[chat]));
+    test.until(OLD + 100.0);
+    assert_eq!(test.alerts("chat"), PAGE);
+}
+
+#[test]
+fn a_firing_that_was_muted_after_its_delivery_is_evidence_and_a_later_one_is_not() {
+    let rule = "inhibit_rules: [{source_matchers: [instance=i], target_matchers: [instance=a]}]\n";
+    let with = |routes: &[&str]| routed(routes) + rule;
+    let chat = "chat, group_interval: 300s";
+    for (members, at, restarts) in CASES {
+        for (start, page_count) in [(0.0, 1), (610.0, 2)] {
+            let mut test = Test::new(members, &with(&["dead", chat]), &SLOW_GOSSIP);
+            test.set("dead", Behaviour::responds(503));
+            test.post_at(0.0, "A/a", 0.0, 605.0);
+            // The notification about the source leaves out `A/a`. Both end between two later ones.
+            test.post_at(10.0, "A/i", 10.0, 620.0);
+            test.post_at(f64::max(start, 600.0), "A/a", start, 800.0);
+            if restarts {
+                test.restart_at(800.0 + at, &with(&[chat]));
+            } else {
+                test.reload_at(800.0 + at, &with(&[chat]));
+            }
+            test.until(800.0 + at + 900.0);
+            let all = test.alerts("chat");
+            let pages = all.iter().filter(|alerts| alerts.contains("+A/a"));
+            assert_eq!(pages.count(), page_count, "{members} {at} {restarts} {start}: {all:?}");
+        }
     }
 }
 
