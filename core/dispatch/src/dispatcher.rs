@@ -79,25 +79,6 @@ pub fn select<'a>(
     flush
 }
 
-/// Records the ends of the alerts that a time interval mutes in all entries of their group.
-fn hold_resolutions(
-    state: &StateRef<'_>,
-    log: &mut NotificationLog,
-    id: GroupId,
-    flush: &Flush<'_>,
-) {
-    let now = state.now.wall;
-    let muted = flush.outside_hours.iter().map(|id| state.alert(*id));
-    let ended = muted.filter(|entry| entry.alert.is_resolved(now));
-    let hashes = Vec::from_iter(ended.map(|entry| entry.nflog_hash));
-    if !hashes.is_empty() {
-        let group_key = state.groups.get(id).expect("the group is flushing").key.clone();
-        for key in log.used_keys(state.config, flush.route, group_key) {
-            log.hold_resolutions(now, &key, &hashes);
-        }
-    }
-}
-
 /// As [`preview`], for a retry between two flushes. Stores only the new mutes: the retry leaves
 /// those alerts out, so the end of their mute must bring the next flush forward.
 pub(super) fn select_for_retry(
@@ -180,7 +161,6 @@ impl Dispatcher {
         if flush.alerts.is_empty() {
             // A time interval can mute even the `closing` alerts. They stay in the group, and their
             // resolutions are sent after the interval.
-            hold_resolutions(state, log, id, flush);
             resolved.retain(|(id, _)| flush.closing.binary_search(id).is_err());
         }
         let muted =

@@ -730,18 +730,15 @@ impl NotificationLog {
         if entry.fires(hash) { entry.last_fired(hash) } else { entry.inherited_at(hash) }
     }
 
-    /// Records that a time interval holds the resolutions of some alerts. Those stay as they are in
-    /// the entry, which would otherwise pass for evidence of their next firings.
-    pub(super) fn hold_resolutions(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
-        let delivered = |hash: &u64| Some((*hash, self.delivered_at(key, *hash)?));
-        let mut held = BTreeMap::from_iter(hashes.iter().filter_map(delivered));
-        let Some(mut entry) = self.get(key).filter(|_| !held.is_empty()).cloned() else { return };
-        for &(hash, at) in &entry.notes().muted {
-            held.entry(hash).or_insert(at);
+    /// Adds to the [`Notes::muted`] of an entry, whose alerts stay as they are.
+    pub(crate) fn note_muted(&mut self, now: Timestamp, key: &Key, alerts: &[(u64, Timestamp)]) {
+        let old = self.get(key).expect("the caller has found the alerts in the entry");
+        let muted = BTreeMap::from_iter(old.notes().muted.iter().chain(alerts).copied());
+        let mut entry = old.clone();
+        entry.notes_mut().muted = Vec::from_iter(muted);
+        if entry != *old {
+            self.renew(now, key, entry, old.expires_at.max(now));
         }
-        entry.notes_mut().muted = Vec::from_iter(held);
-        let expires_at = entry.expires_at.max(now);
-        self.renew(now, key, entry, expires_at);
     }
 
     /// Returns the entry of a key, unless it may be that of another integration or destination.

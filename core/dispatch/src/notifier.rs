@@ -34,7 +34,7 @@ pub use self::{
     facts::{
         entry_merge::EntryMerge,
         lease_message::{LEASES, LeaseMessage},
-        reached::{note_deliveries, watch_resolved},
+        reached::{note_deliveries, note_muted_ends, watch_resolved},
         report::{AcceptedReply, Report, Undelivered},
         verdict::Wait,
     },

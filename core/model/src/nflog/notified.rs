@@ -67,7 +67,7 @@ pub struct Notes {
     /// name, with the time at which they were last known to fire then.
     pub inherited: Vec<(u64, Timestamp)>,
     /// The delivered alerts that a mute has since kept out of a notification, or whose resolution
-    /// it holds, with the time at which they were last known to fire before.
+    /// it holds, with the last time at which the delivered firing is known to have lasted.
     pub muted: Vec<(u64, Timestamp)>,
     /// The entry's own timestamp, then those of the earlier entries that its writer knew.
     /// Alertmanager copies it into new entries, so the first shows whether it belongs to this one.

@@ -82,6 +82,7 @@ impl Engine {
         if !in_progress.resolved.is_empty() {
             notifier::continue_lists(&mut cx, id);
         }
+        notifier::note_muted_ends(&mut cx, id, &flush);
         let steps = on_call.on_flush(&mut cx, &config, id, &flush, &in_progress.resolved);
         if !in_progress.resolved.is_empty() && cx.log.may_have_deferred() {
             notifier::withdraw_resolved_muted(&mut cx, id);

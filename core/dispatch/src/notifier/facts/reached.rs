@@ -23,7 +23,7 @@ use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
 use campana_model::{
     alert::{self, Alert, firing},
-    nflog::Key,
+    nflog::{Key, Notified, hashes::has},
     route::Route,
 };
 
@@ -32,6 +32,7 @@ use crate::{
     context::Context,
     dispatcher::resolved_members,
     notification_log::{OldPage, Stage, group_key_of, keys_of},
+    pipeline::Flush,
     sender::hash_of,
 };
 
@@ -43,6 +44,8 @@ pub(crate) struct Firing<'a> {
     pub(crate) start: Timestamp,
     /// Whether the sender has given a start. Otherwise `start` is just before the alert's end.
     has_start: bool,
+    /// The latest time at which it can have begun. The store knows that also without a start.
+    began: Timestamp,
     /// The routes that the alert has now.
     pub(crate) routes: Vec<&'a Route>,
 }
@@ -50,7 +53,10 @@ pub(crate) struct Firing<'a> {
 impl<'a> Firing<'a> {
     /// Returns the last firing of a stored alert.
     pub(crate) fn of_alert(cx: &Context<'a>, entry: &alert::Entry) -> Self {
-        Self::new(cx, entry.nflog_hash, &entry.alert, &entry.routes)
+        Self {
+            began: entry.start(),
+            ..Self::new(cx, entry.nflog_hash, &entry.alert, &entry.routes)
+        }
     }
 
     /// Returns the firing of an alert in a notification or an old page.
@@ -68,6 +74,7 @@ impl<'a> Firing<'a> {
             labels: alert.labels.clone(),
             start: firing::earliest_start(alert).min(alert.starts_at.at - spread),
             has_start,
+            began: firing::start(alert),
             routes: routes.iter().map(|id| cx.state.config.tree.route(*id)).collect(),
         }
     }
@@ -112,19 +119,38 @@ impl<'a> Firing<'a> {
         cx.log.watch(self.hash, self.start);
         for (route, key) in &self.keys(cx) {
             note_delivery(cx, key, self.hash);
-            // An entry that has the alert as firing can be older than the start: the alert has
-            // flapped between two flushes, or the start is unknown.
-            if let Some(delivered_at) = cx.log.delivered_at(key, self.hash)
-                && !self.may_follow_unsent_end(cx, route, key, delivered_at)
-                && !self.has_page(cx, key)
-                && cx.lost_messages(key, self.hash).next().is_none()
-            {
+            if self.is_open_at(cx, route, key) {
                 note(cx, key, self.hash, self.start);
             }
         }
         for key in Vec::from_iter(cx.log.digest_keys().into_iter().cloned()) {
             note_delivery(cx, &key, self.hash);
         }
+    }
+
+    /// Returns whether the recipients under a key have this firing as firing. Their entry can be
+    /// older than the start: the alert has flapped between two flushes, or the start is unknown.
+    fn is_open_at(&self, cx: &Context<'a>, route: &Route, key: &Key) -> bool {
+        let Some(entry) = cx.log.own_entry(key) else { return false };
+        let is_this_firing = match cx.log.delivered_at(key, self.hash) {
+            Some(at) => {
+                !self.may_follow_unsent_end(cx, route, key, at) && !self.follows_sent_end(cx, at)
+            }
+            None => entry.fired_before_mute(self.hash) >= Some(self.began),
+        };
+        is_this_firing
+            && !self.has_page(cx, key)
+            && cx.lost_messages(key, self.hash).next().is_none()
+    }
+
+    /// Returns whether any receiver has got a resolution between a delivery and this firing.
+    fn follows_sent_end(&self, cx: &Context<'a>, delivered_at: Timestamp) -> bool {
+        let between = delivered_at..self.began;
+        let resolves = |entry: &Notified| {
+            between.contains(&entry.timestamp) && has(&entry.resolved, self.hash)
+        };
+        !between.is_empty()
+            && self.keys(cx).iter().any(|(_, key)| cx.log.get(key).is_some_and(resolves))
     }
 
     /// Returns whether an earlier firing may have left its group since it was delivered under a
@@ -206,6 +232,35 @@ pub fn watch_resolved(cx: &mut Context<'_>, id: GroupId) {
             || entry.routes.len() > 1 && cx.log.alert_keys(config, entry).any(|key| has_page(&key));
         if behind.iter().any(has_page) || has_page_elsewhere() {
             Firing::of_alert(cx, entry).watch(cx);
+        }
+    }
+}
+
+/// Records the ends of the alerts that a flush has muted in the entries of their group. Those still
+/// have them as firing, and would pass for evidence of their next firings.
+#[inline]
+pub fn note_muted_ends(cx: &mut Context<'_>, id: GroupId, flush: &Flush<'_>) {
+    if flush.muted.is_empty() {
+        return;
+    }
+    let now = cx.state.now.wall;
+    let mut ended = resolved_members(&cx.state, id, now);
+    ended.retain(|(alert, _)| flush.alerts.binary_search(alert).is_err());
+    if ended.is_empty() {
+        return;
+    }
+    let group_key = cx.state.groups.get(id).expect("the group is flushing").key.clone();
+    for key in cx.log.used_keys(cx.state.config, flush.route, group_key) {
+        let delivered = ended.iter().filter_map(|(alert, _)| {
+            let entry = cx.state.alert(*alert);
+            let at = cx.log.delivered_at(&key, entry.nflog_hash)?;
+            let has_got = Firing::of_alert(cx, entry).is_open_at(cx, flush.route, &key);
+            let lasted_until = if has_got { at.max(firing::known_until(&entry.alert)) } else { at };
+            Some((entry.nflog_hash, lasted_until))
+        });
+        let delivered = Vec::from_iter(delivered);
+        if !delivered.is_empty() {
+            cx.log.note_muted(now, &key, &delivered);
         }
     }
 }

@@ -328,6 +328,56 @@ fn a_firing_that_was_muted_after_its_delivery_is_evidence_and_a_later_one_is_not
 }
 
 #[test]
+fn a_firing_without_a_start_that_was_muted_after_its_delivery_is_evidence() {
+    let rule = "inhibit_rules: [{source_matchers: [instance=i], target_matchers: [instance=a]}]\n";
+    let chat = "chat, group_interval: 300s";
+    let mut test = Test::new(1, &(routed(&["dead", chat]) + rule), &[]);
+    test.set("dead", Behaviour::responds(503));
+    test.post_without_start(0, 800.0);
+    test.post_at(10.0, "A/i", 10.0, 620.0);
+    test.until(800.0);
+    test.post_without_start(0, 800.0);
+    test.reload_at(OLD, &(routed(&[chat]) + rule));
+    test.until(OLD + 900.0);
+    assert_eq!(test.alerts("chat"), ["+A/a", "+A/i", "-A/a -A/i"]);
+}
+
+#[test]
+fn a_member_that_was_down_at_the_end_learns_of_a_held_resolution() {
+    let chat = "chat, mute_time_intervals: [hours]";
+    let mut test = Test::new(2, &routed(&["chat"]), &SLOW_GOSSIP);
+    let with = with_hours(&test);
+    test.set("dead", Behaviour::responds(503));
+    test.reload_at(0.0, &with(&["dead", chat]));
+    for second in [0.0, 100.0] {
+        test.until(second);
+        (0..2).for_each(|member| test.post_without_start(member, second + 240.0));
+    }
+    test.stop_at(200.0, 1);
+    test.start_at(900.0, 1);
+    test.reload_at(OLD, &with(&[chat]));
+    test.until(OLD + 900.0);
+    assert_eq!(test.alerts("chat"), PAGE);
+}
+
+#[test]
+fn a_flap_is_two_firings_once_any_receiver_has_got_the_resolution() {
+    let slow = "chat, group_interval: 600s";
+    for chat in [slow, &format!("{slow}, mute_time_intervals: [hours]")] {
+        let mut test = Test::new(1, &routed(&["chat"]), &[]);
+        let with = with_hours(&test);
+        test.reload_at(0.0, &with(&["dead", chat]));
+        test.post_at(0.0, "A/a", 0.0, 200.0);
+        test.until(300.0);
+        test.set("dead", Behaviour::responds(503));
+        test.post_at(400.0, "A/a", 400.0, 900.0);
+        test.reload_at(OLD, &with(&[chat]));
+        test.until(OLD + 900.0);
+        assert_eq!(test.alerts("chat"), [PAGE, PAGE].concat(), "{chat}");
+    }
+}
+
+#[test]
 fn a_resolution_alone_is_no_evidence() {
     // The routes have one group key, but the alert begins and ends between two flushes of `chat`.
     let chat = "chat, group_interval: 300s";
