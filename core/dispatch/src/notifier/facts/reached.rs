@@ -153,8 +153,8 @@ impl<'a> Firing<'a> {
             && self.keys(cx).iter().any(|(_, key)| cx.log.get(key).is_some_and(resolves))
     }
 
-    /// Returns whether an earlier firing may have left its group since it was delivered under a
-    /// key, without a resolution. The entry is then left over from that firing, and proves nothing.
+    /// Returns whether an earlier firing may have ended since it was delivered under a key, where
+    /// no resolution could be sent. The entry is then left over from that firing, and proves nothing.
     fn may_follow_unsent_end(
         &self,
         cx: &Context<'_>,
@@ -168,7 +168,10 @@ impl<'a> Firing<'a> {
                 || cx.log.has_departed(key, self.hash)
                 || (self.has_start && delivered_at <= cx.state.downtime.period().start)
         };
-        !cx.state.config.sends_resolved(key) && may_have_departed()
+        let config = cx.state.config;
+        let began_muted =
+            delivered_at < self.began && !config.muted_by(route, self.began).is_empty();
+        began_muted || (!config.sends_resolved(key) && may_have_departed())
     }
 
     /// Returns whether anybody has got the watched firing.
@@ -288,7 +291,10 @@ pub(crate) fn note_delivery(cx: &mut Context<'_>, key: &Key, hash: u64) {
 
 /// Notes that all recipients under a key have got a watched alert that fired `at` a time.
 pub(crate) fn note(cx: &mut Context<'_>, key: &Key, hash: u64, at: Timestamp) {
-    let marks = marks(cx, key, at);
+    // The person's shift can have ended between the message and that time.
+    let sent_at =
+        cx.log.get(key).filter(|entry| entry.fires(hash)).map(|entry| entry.sent_at(hash));
+    let marks = marks(cx, key, sent_at.map_or(at, |sent_at| sent_at.min(at)));
     cx.log.note_reached(hash, &marks, at);
 }
 

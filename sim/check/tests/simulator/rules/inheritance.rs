@@ -378,6 +378,22 @@ fn a_flap_is_two_firings_once_any_receiver_has_got_the_resolution() {
 }
 
 #[test]
+fn a_flap_is_two_firings_while_a_time_interval_mutes_the_route() {
+    let chat = "chat, group_interval: 600s, mute_time_intervals: [hours]";
+    let mut test = Test::new(1, &routed(&["chat"]), &[]);
+    let with = with_hours(&test);
+    test.reload_at(0.0, &with(&["dead", chat]));
+    test.post_at(0.0, "A/a", 0.0, 200.0);
+    // The log loses sight of the resolution that `dead` has got.
+    test.reload_at(300.0, &with(&["dead2", chat]));
+    test.set("dead", Behaviour::responds(503));
+    test.post_at(400.0, "A/a", 400.0, 900.0);
+    test.reload_at(OLD, &with(&[chat]));
+    test.until(OLD + 900.0);
+    assert_eq!(test.alerts("chat"), [PAGE, PAGE].concat());
+}
+
+#[test]
 fn a_resolution_alone_is_no_evidence() {
     // The routes have one group key, but the alert begins and ends between two flushes of `chat`.
     let chat = "chat, group_interval: 300s";
@@ -535,6 +551,23 @@ fn a_team_that_has_got_the_alert_counts_with_all_its_people() {
             assert_eq!(test.alerts("bob"), for_bob, "{members} at {at}, {ann_status}");
         }
     }
+}
+
+#[test]
+fn a_team_has_got_an_alert_without_a_start_that_ends_just_after_a_handoff() {
+    let duty = "duty, mute_time_intervals: [hours]";
+    let mut test = Test::new(1, &routed(&["chat"]), &[]);
+    let with = |test: &Test, routes: &[&str]| {
+        with_team(test, routes).replace(&routed(routes), &with_hours(test)(routes))
+    };
+    test.set("dead", Behaviour::responds(503));
+    test.reload_at(0.0, &with(&test, &["dead", duty]));
+    test.post_without_start(0, HOUR);
+    test.until(300.0);
+    test.post_without_start(0, 300.0);
+    test.reload_at(OLD, &with(&test, &[duty]));
+    test.until(OLD + 900.0);
+    assert_eq!((test.alerts("ann")[0].as_str(), test.alerts("bob").len()), (PAGE[0], 0));
 }
 
 #[test]
