@@ -154,7 +154,7 @@ impl<'a> Firing<'a> {
     }
 
     /// Returns whether an earlier firing may have ended since it was delivered under a key, where
-    /// no resolution could be sent. The entry is then left over from that firing, and proves nothing.
+    /// no resolution could be sent. The entry is then a leftover, and proves nothing.
     fn may_follow_unsent_end(
         &self,
         cx: &Context<'_>,
