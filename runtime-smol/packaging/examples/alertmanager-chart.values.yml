@@ -4,7 +4,7 @@
 fullnameOverride: campana
 image:
   repository: registry.example/campana
-  tag: "0.8.0"
+  tag: "0.9.0-dev"
 replicaCount: 3
 podAntiAffinity: soft
 podDisruptionBudget: {maxUnavailable: 1}

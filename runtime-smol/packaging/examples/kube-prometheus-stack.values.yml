@@ -5,7 +5,7 @@ alertmanager:
     image:
       registry: registry.example
       repository: campana
-      tag: "0.8.0"
+      tag: "0.9.0-dev"
     # The Alertmanager version that campana is compatible with. The operator selects flags and
     # configuration keys by it. It defaults to the image tag, which the operator rejects as too old.
     version: v0.35.0
