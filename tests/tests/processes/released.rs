@@ -31,6 +31,7 @@ campana_tests::on_both! {
     released_overrides_load_completely,
     released_deltas_load_completely,
     released_old_pages_responders_and_senders_load_completely,
+    released_pages_and_contact_lists_load_completely,
 }
 
 /// How long to wait for unexpected notifications from restored groups.
@@ -74,15 +75,22 @@ fn get(program: &Program, name: &str) -> Value {
 fn data_of_released_versions_loads_completely(executable: &Path) {
     for end in ["clean", "crashed"] {
         let sample = format!("{end}.tar.gz");
-        for release in releases_with(&sample, 10) {
-            open(executable, &release.join(&sample), &release.join(format!("{end}.json")));
+        // Each server is watched for a while, so they all run at once.
+        let servers = releases_with(&sample, 11).into_iter().map(|release| {
+            let (sample, recorded) = (release.join(&sample), release.join(format!("{end}.json")));
+            (open(executable, &sample, &recorded), sample)
+        });
+        let servers = Vec::from_iter(servers);
+        thread::sleep(SPAN);
+        for ((program, _directory), sample) in &servers {
+            assert_nothing_was_sent(program, sample);
         }
     }
 }
 
 #[test]
 fn a_released_bundle_exports_the_same_history() {
-    for release in releases_with("sample.campana", 9) {
+    for release in releases_with("sample.campana", 10) {
         let expected = events(&fs::read(release.join("history.jsonl")).expect("it is there"));
         assert_exports(&release, "--history=sample.campana", &expected);
     }
@@ -109,7 +117,7 @@ fn assert_exports(directory: &Path, source: &str, expected: &Value) {
 #[test]
 fn the_api_keeps_its_released_operations_and_fields() {
     let current = api_items(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/web/src/api"));
-    for release in releases_with("openapi.yaml", 7) {
+    for release in releases_with("openapi.yaml", 8) {
         let released = api_items(&release);
         assert!(released.contains("/paths//whoami/get/responses/200"), "{released:#?}");
         assert_eq!(Vec::from_iter(released.difference(&current)), [""; 0]);
@@ -141,7 +149,7 @@ const WITH_EXTENSIONS: [&str; 2] =
     ["--config.file=config.yml", "--config.extensions-file=extensions.yml"];
 
 fn released_on_call_records_load_completely(executable: &Path) {
-    for release in releases_with("on-call.tar.gz", 8) {
+    for release in releases_with("on-call.tar.gz", 9) {
         let sample = release.join("on-call.tar.gz");
         let (program, directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("on-call.json"));
@@ -159,7 +167,7 @@ fn released_on_call_records_load_completely(executable: &Path) {
 
 /// The sample has an override, an alert that has paged its person, and a failed heartbeat.
 fn released_overrides_load_completely(executable: &Path) {
-    for release in releases_with("schedules.tar.gz", 7) {
+    for release in releases_with("schedules.tar.gz", 8) {
         let sample = release.join("schedules.tar.gz");
         let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("schedules.json"));
@@ -177,7 +185,7 @@ fn released_overrides_load_completely(executable: &Path) {
 
 /// The sample has changed annotations and configurations, and an alert that was escalated by hand.
 fn released_deltas_load_completely(executable: &Path) {
-    for release in releases_with("deltas.tar.gz", 6) {
+    for release in releases_with("deltas.tar.gz", 7) {
         let sample = release.join("deltas.tar.gz");
         let recorded = read_json(&release.join("deltas.json"));
         assert_exports(unpack(&sample).path(), "--history=data", &recorded["history"]);
@@ -194,43 +202,24 @@ fn released_deltas_load_completely(executable: &Path) {
 /// The sample has an old page of the alert `Short` for a webhook, the alert `Down` for which the
 /// receiver `network` was paged by hand, and two failed senders of a heartbeat.
 fn released_old_pages_responders_and_senders_load_completely(executable: &Path) {
-    for release in releases_with("teams.tar.gz", 1) {
+    for release in releases_with("teams.tar.gz", 2) {
         let sample = release.join("teams.tar.gz");
         let directory = unpack(&sample);
-        // A proxy on a free port receives the webhook, whose recorded URL stays as it is.
-        let proxy = mock::Server::start(Tls::None, |_| mock::response("200 OK", "", ""));
-        let config_file = directory.path().join("config.yml");
-        let mut config = read_json(&config_file);
-        config["global"] =
-            json!({"http_config": {"proxy_url": format!("http://{}", proxy.address())}});
-        fs::write(config_file, config.to_string()).expect("the directory is writable");
+        let proxy = proxy_webhooks(directory.path());
         let program = start_in(executable, directory.path(), &WITH_EXTENSIONS);
-
-        let end = Instant::now() + Duration::from_secs(30);
-        while proxy.received().len() < 2 {
-            assert!(Instant::now() < end, "the old page is lost: {:#?}", program.log());
-            thread::sleep(Duration::from_millis(20));
-        }
-        assert_nothing_is_sent(&program, &sample);
-        let summarize = |request: &mock::Received| {
-            let body: Value = serde_json::from_str(&request.body).expect("JSON");
-            json!([body["status"], body["commonLabels"]["alertname"]])
-        };
-        let summaries = Value::from_iter(proxy.received().iter().map(summarize));
-        assert_eq!(summaries, json!([["firing", "Short"], ["resolved", "Short"]]));
+        assert_only_short_is_sent(&program, &proxy, &sample);
 
         let alerts = get(&program, "alerts");
-        let (pages, alerts): (Vec<_>, Vec<_>) = (alerts.as_array().expect("a list").iter())
-            .partition(|alert| alert["labels"]["campana_page"].is_string());
-        let pages =
-            pages.iter().map(|page| json!([page["labels"]["alertname"], page["receivers"]]));
+        let alerts = alerts.as_array().expect("a list");
+        let pages = alerts.iter().filter(|alert| alert["labels"]["campana_page"].is_string());
+        let pages = pages.map(|page| json!([page["labels"]["alertname"], page["receivers"]]));
         assert_eq!(Value::from_iter(pages), json!([["Down", [{"name": "network"}]]]));
-        let mut label_sets = Vec::from_iter(alerts.iter().map(|alert| {
-            let labels = alert["labels"].as_object().expect("an object");
-            json!(Vec::from_iter(BTreeMap::from_iter(labels)))
-        }));
-        label_sets.sort_by_key(Value::to_string);
-        assert_eq!(Value::from(label_sets), read_json(&release.join("teams.json")));
+        // The responder of 0.7.0 was not an alert, so that release has recorded no labels for it.
+        let is_recorded = |alert: &&Value| {
+            !release.ends_with("8eb49b4e") || alert["labels"]["campana_page"].is_null()
+        };
+        let label_sets = alerts.iter().filter(is_recorded).map(|alert| pairs(&alert["labels"]));
+        assert_same_elements(label_sets, &read_json(&release.join("teams.json")));
 
         let end_of_alert = utc_millis(last_write(unpack(&sample).path()));
         let resolution = json!([{"labels": {"alertname": "Down"}, "endsAt": end_of_alert}]);
@@ -240,9 +229,88 @@ fn released_old_pages_responders_and_senders_load_completely(executable: &Path) 
     }
 }
 
+/// The sample has an open and an answered page by hand, a job's failure with its output, a pending
+/// page of the resolved alert `Short`, and a contact list whose third entry is due in 30 minutes.
+fn released_pages_and_contact_lists_load_completely(executable: &Path) {
+    for release in releases_with("pages.tar.gz", 1) {
+        let sample = release.join("pages.tar.gz");
+        let recorded = read_json(&release.join("pages.json"));
+        let directory = unpack(&sample);
+        let recorded_at = last_write(directory.path());
+        let proxy = proxy_webhooks(directory.path());
+        let mut program = start_in(executable, directory.path(), &WITH_EXTENSIONS);
+        assert_only_short_is_sent(&program, &proxy, &sample);
+
+        let alerts = get(&program, "alerts");
+        let alerts = (alerts.as_array().expect("a list").iter())
+            .map(|alert| json!([pairs(&alert["labels"]), pairs(&alert["annotations"])]));
+        assert_same_elements(alerts, &recorded["alerts"]);
+        let acknowledgements = get(&program, "acknowledgements");
+        assert_eq!(recorded["acknowledged"], acknowledgements.as_array().expect("a list").len());
+        assert_eq!(program.stop(), Ok(0));
+
+        let third_entry_due = recorded_at + Duration::from_mins(30);
+        let mut program = start_at(third_entry_due, executable, directory.path(), &WITH_EXTENSIONS);
+        let third_entry = program.wait_lines(&["msg=notification", "receiver=ann/call"]);
+        thread::sleep(SPAN);
+        assert_eq!(program.stop(), Ok(0));
+        let mut notifications = program.log();
+        notifications.retain(|line| line.contains("msg=notification"));
+        assert_eq!(notifications, third_entry[..1]);
+        assert_eq!(proxy.received().len(), 2);
+    }
+}
+
+/// Sends the webhooks of an unpacked sample to a proxy on a free port, so that their recorded URLs
+/// stay as they are.
+fn proxy_webhooks(directory: &Path) -> mock::Server {
+    let proxy = mock::Server::start(Tls::None, |_| mock::response("200 OK", "", ""));
+    let config_file = directory.join("config.yml");
+    let mut config = read_json(&config_file);
+    config["global"] = json!({"http_config": {"proxy_url": format!("http://{}", proxy.address())}});
+    fs::write(config_file, config.to_string()).expect("the directory is writable");
+    proxy
+}
+
+/// Asserts that the webhook gets the page of the resolved alert `Short`, and then its resolution.
+fn assert_only_short_is_sent(program: &Program, proxy: &mock::Server, sample: &Path) {
+    let end = Instant::now() + Duration::from_secs(30);
+    while proxy.received().len() < 2 {
+        assert!(Instant::now() < end, "the page is lost: {:#?}", program.log());
+        thread::sleep(Duration::from_millis(20));
+    }
+    assert_nothing_is_sent(program, sample);
+    let summarize = |request: &mock::Received| {
+        let body: Value = serde_json::from_str(&request.body).expect("JSON");
+        json!([body["status"], body["commonLabels"]["alertname"]])
+    };
+    let summaries = Value::from_iter(proxy.received().iter().map(summarize));
+    assert_eq!(summaries, json!([["firing", "Short"], ["resolved", "Short"]]));
+}
+
+/// Returns labels or annotations as the samples list them: as pairs, sorted by name.
+fn pairs(object: &Value) -> Value {
+    json!(Vec::from_iter(BTreeMap::from_iter(object.as_object().expect("an object"))))
+}
+
+/// Asserts that a recorded list has the same elements, in any order.
+#[track_caller]
+fn assert_same_elements(found: impl Iterator<Item = Value>, recorded: &Value) {
+    let mut found = Vec::from_iter(found);
+    let mut recorded = recorded.as_array().expect("a list").clone();
+    found.sort_by_key(Value::to_string);
+    recorded.sort_by_key(Value::to_string);
+    assert_eq!(found, recorded);
+}
+
 #[test]
 fn a_released_escalation_to_a_receiver_is_shown_and_replayed() {
-    for release in releases_with("teams.tar.gz", 1) {
+    for release in releases_with("teams.tar.gz", 2) {
+        // Since 0.8.0, the same request is recorded as a page by hand.
+        let words = match release.ends_with("8eb49b4e") {
+            true => ["escalated", "to network by"],
+            false => ["page", "created: to network for Down by"],
+        };
         let directory = unpack(&release.join("teams.tar.gz"));
         let shim = clock_just_after(last_write(directory.path()));
         let run = |name: &str| {
@@ -250,8 +318,7 @@ fn a_released_escalation_to_a_receiver_is_shown_and_replayed() {
             Output::of(command.envs(shim.variables()))
         };
         let shown = run("history").success();
-        let is_escalation =
-            |line: &str| line.contains("escalated") && line.contains("to network by");
+        let is_escalation = |line: &str| words.iter().all(|word| line.contains(word));
         assert!(shown.lines().any(is_escalation), "{shown}");
         let Output { code, out, err } = run("replay");
         assert!(code <= 1 && out.contains("identical in the replay"), "{out}{err}");
@@ -287,14 +354,19 @@ fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile
 
 /// Starts a server on an unpacked sample.
 fn start_in(executable: &Path, directory: &Path, flags: &[&str]) -> Program {
+    start_at(last_write(directory), executable, directory, flags)
+}
+
+fn start_at(time: Timestamp, executable: &Path, directory: &Path, flags: &[&str]) -> Program {
     // The server maps the shim's control file at startup, so its clock outlives `shim`.
-    let shim = clock_just_after(last_write(directory));
+    let shim = clock_just_after(time);
     let launcher = shim.apply(Launcher::new(executable, directory), directory).flags(flags);
     launcher.flags(["--data.retention=876000h", "--dispatch.warm-up=0s"]).start()
 }
 
-fn open(executable: &Path, sample: &Path, recorded: &Path) {
-    let (program, _directory) = start(executable, sample, &["--config.file=c.yml"]);
+/// Starts a server on a sample, and compares its alerts, silences and metrics with the record.
+fn open(executable: &Path, sample: &Path, recorded: &Path) -> (Program, tempfile::TempDir) {
+    let (program, directory) = start(executable, sample, &["--config.file=c.yml"]);
     let recorded = read_json(recorded);
     for (name, id) in [("alerts", "fingerprint"), ("silences", "id")] {
         let mut response = get(&program, name);
@@ -310,15 +382,19 @@ fn open(executable: &Path, sample: &Path, recorded: &Path) {
     let metrics = program.request("GET", "/metrics", b"").expect("a response").body;
     let metrics = String::from_utf8_lossy(&metrics);
     let read = |release: &PathBuf| fs::read_to_string(release.join("metrics")).expect("text");
-    let released: String = releases_with("metrics", 9).iter().map(read).collect();
+    let released: String = releases_with("metrics", 10).iter().map(read).collect();
     for name in released.lines() {
         assert!(metrics.contains(&format!("# TYPE {name} ")), "the metric {name} is missing");
     }
-    assert_nothing_is_sent(&program, sample);
+    (program, directory)
 }
 
 fn assert_nothing_is_sent(program: &Program, sample: &Path) {
     thread::sleep(SPAN);
+    assert_nothing_was_sent(program, sample);
+}
+
+fn assert_nothing_was_sent(program: &Program, sample: &Path) {
     let notified = program.log().into_iter().find(|line| line.contains("msg=notification"));
     assert_eq!(notified, None, "{}: a duplicate was sent", sample.display());
 }
