@@ -25,6 +25,8 @@ pub mod trials;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
 pub use campana_sim_world::scenario;
+// Only for its features; see Cargo.toml.
+use proptest as _;
 use tempfile::TempDir;
 
 /// Sets the flag that stops a test's background threads when it is dropped. Without it, a failed

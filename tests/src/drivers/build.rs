@@ -71,11 +71,6 @@ fn build(profile: &str, targets: &[&str]) -> Executables {
     command.current_dir(env!("CARGO_MANIFEST_DIR")).stderr(Stdio::inherit());
     command.args(["build", "--quiet", "--message-format=json-render-diagnostics", "--workspace"]);
     command.args(["--profile", profile]).args(targets);
-    if profile == "dev" {
-        // With any test target, cargo selects the features of `cargo test --workspace`, and does
-        // not compile core a second time.
-        command.args(["--test", "tidy"]);
-    }
     // The package variables that cargo sets for this test would trigger rebuilds of other packages.
     let is_of_package =
         |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");

@@ -1,6 +1,7 @@
 //! Checks the sources of the whole repository for the habits that CONTRIBUTING.md names. A check
 //! that fails lists every place and says what to do; exceptions stand here, each with its reason.
 
+mod builds;
 mod environment;
 mod ignored;
 mod manifests;
