@@ -15,6 +15,7 @@ mod recorder;
 mod regroup;
 mod reload;
 mod responders;
+mod secrets;
 mod tasks;
 mod tracing;
 
@@ -198,20 +199,9 @@ impl Rig {
     }
 
     fn with_options(settings: Settings, config: &str, saved: Saved, now_ms: u64) -> Self {
-        let start = Start {
-            files_max: usize::MAX,
-            config: Arc::new(load_config(config.as_bytes(), &settings).expect("valid")),
-            settings: Arc::new(settings),
-            external_url: Arc::from("http://am"),
-            hostname: Arc::from("am"),
-            gossip: None,
-            saved,
-            abandoned: Vec::new(),
-            seed: Seed::from_number(1),
-        };
         Self::begin(
             at(now_ms),
-            start,
+            start(settings, config, saved),
             Seen { config: config.into(), status: 200, ..Seen::default() },
         )
     }
@@ -240,6 +230,20 @@ impl Rig {
 
     fn sent_at(&self) -> Vec<u64> {
         self.world.sent.iter().map(|(ms, _)| *ms).collect()
+    }
+}
+
+fn start(settings: Settings, config: &str, saved: Saved) -> Start {
+    Start {
+        files_max: usize::MAX,
+        config: Arc::new(load_config(config.as_bytes(), &settings).expect("valid")),
+        settings: Arc::new(settings),
+        external_url: Arc::from("http://am"),
+        hostname: Arc::from("am"),
+        gossip: None,
+        saved,
+        abandoned: Vec::new(),
+        seed: Seed::from_number(1),
     }
 }
 

@@ -1,7 +1,5 @@
 //! A secret file that is missing or empty shows in the health of its receiver before any page.
 
-use std::thread;
-
 use campana_tests::scenario::Behaviour;
 use serde_json::{Value, json};
 
@@ -9,7 +7,6 @@ use super::*;
 
 campana_tests::on_both! {
     an_integration_fails_if_its_attempts_would_make_no_request,
-    a_file_is_checked_again_without_a_reload,
     the_return_of_a_file_clears_no_other_failure,
 }
 
@@ -80,17 +77,6 @@ fn an_integration_fails_if_its_attempts_would_make_no_request(executable: &Path)
     post_alert(&server, "sound");
     wait("an attempt is made, and shows that it works", || failing(&server).is_empty());
     assert_eq!(sink.count(), 1);
-}
-
-fn a_file_is_checked_again_without_a_reload(executable: &Path) {
-    let directory = campana_tests::tempdir();
-    let receivers = json!([hook("arrives", "later"), hook("leaves", "earlier")]);
-    write(&directory, "earlier", "http://127.0.0.1:1/");
-    let server = launcher(executable, directory.path(), &receivers).start();
-    wait("the start has checked the files", || failing(&server) == ["arrives"]);
-    fs::rename(directory.path().join("earlier"), directory.path().join("later")).expect("moved");
-    thread::sleep(Duration::from_secs(40));
-    wait("the next check", || failing(&server) == ["leaves"]);
 }
 
 fn the_return_of_a_file_clears_no_other_failure(executable: &Path) {

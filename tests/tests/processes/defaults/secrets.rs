@@ -88,9 +88,12 @@ fn marked_files(service: &Server, chat: &Sink) -> [Value; 2] {
     let access = json!({"anonymous": ["read", "post", "reload", "metrics"],
         "tokens": [{"user": "root", "token_file": "token"}],
         "grants": [{"users": ["root"], "may": ["admin"]}]});
+    // The forecast on an alert's page ends after 100 notifications, so repeats make it short.
+    let route = json!({"receiver": "chat", "group_wait": "0s", "repeat_interval": "10m",
+        "routes": routes});
     [
         json!({"global": {"opsgenie_api_url": url("global")}, "receivers": receivers,
-            "route": {"receiver": "chat", "group_wait": "0s", "routes": routes},
+            "route": route,
             "tracing": tracing, "event_recorder": recorder}),
         json!({"receivers": more, "access": access}),
     ]

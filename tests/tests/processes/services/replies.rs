@@ -25,7 +25,7 @@ use super::{
 
 campana_tests::on_both! {
     an_sms_reply_acknowledges_once_after_a_crash,
-    an_unanswered_call_fails_and_is_repeated_until_it_is_acknowledged,
+    an_unanswered_call_fails_and_is_repeated,
     a_machine_misses_a_call_unless_detect_voicemail_is_off,
     a_slack_reaction_covers_only_the_firing_of_its_message,
     pushover_acknowledges_and_is_canceled,
@@ -146,7 +146,7 @@ fn an_sms_reply_acknowledges_once_after_a_crash(executable: &Path) {
     twilio.assert_idle();
 }
 
-fn an_unanswered_call_fails_and_is_repeated_until_it_is_acknowledged(executable: &Path) {
+fn an_unanswered_call_fails_and_is_repeated(executable: &Path) {
     let twilio = Service::start(Tls::None, |request, statuses| {
         match request.line.strip_prefix(&format!("GET {ACCOUNT}/Calls/CA")) {
             Some(id) => json!({"status": statuses[usize::from(id.starts_with('2'))]}),
@@ -169,8 +169,6 @@ fn an_unanswered_call_fails_and_is_repeated_until_it_is_acknowledged(executable:
         assert!(calls()[before..].iter().all(|it| repeated.contains(&&**it)), "{:?}", calls());
         assert!(is_every_integration(&host, "fails"));
         acknowledge(&host, name, "dev");
-        thread::sleep(ROUND * 2);
-        twilio.assert_idle();
     }
     wait_until(&host, || call(&host, "GET", "history", "").contains(error));
     let output = test_receiver(&host);

@@ -7,6 +7,7 @@ use campana_core::time::Timestamp;
 use campana_sim_world::{Clock, Fleet, HostSpec};
 
 use super::{Test, call, config};
+use crate::rules::old_pages::SLOW_GOSSIP;
 
 pub(super) const HOUR: u32 = 60;
 pub(super) const DAY: u32 = 24 * HOUR;
@@ -65,7 +66,11 @@ pub(super) fn notifications(
     let spec = HostSpec { clock, asserts: true, ..HostSpec::new(joined(first)) };
     let fleet = match members {
         1 => Fleet::standalone(1, spec),
-        _ => Fleet::unsettled(1, members, |_| spec.clone()),
+        _ => {
+            let flags = SLOW_GOSSIP.map(String::from).into();
+            let spec = HostSpec { flags, ..spec };
+            Fleet::unsettled(1, members, |_| spec.clone())
+        }
     };
     let fleet = fleet.expect("it starts");
     let mut test = Test { began: fleet.world.now(), fleet };
