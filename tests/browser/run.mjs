@@ -1,10 +1,10 @@
 // Runs all tests on every server that CAMPANA_BROWSER_SERVERS names, in one browser.
 //
-// The variable holds JSON: [{"name", "binary", "look", "flows", "url", "prefixed", "big", "storm",
+// The variable holds JSON: [{"name", "binary", "look", "suite", "url", "prefixed", "big", "storm",
 // "clustered", "kubernetes"}]. `url` is a dedicated server for each binary and variant (`look`). The
 // others may be shared: one under a path prefix, one with very many alerts, one with a failed cluster,
-// one with a peer, and one that runs kubernetes.yml. Without `flows`, only the appearance of the pages
-// is checked. The argument is a regular expression that selects tests by `BINARY VARIANT: TITLE`.
+// one with a peer, and one that runs kubernetes.yml. `suite` is a key of SUITES.
+// The argument is a regular expression that selects tests by `BINARY VARIANT: TITLE`.
 
 import { changes, plainChanges } from "./changes.mjs";
 import { coverage, formCoverage } from "./coverage.mjs";
@@ -57,6 +57,15 @@ const unscripted = {
   ...handPages,
   ...truth,
 };
+// The tests of each suite, for variants with JavaScript and without.
+const SUITES = {
+  all: { scripted, unscripted },
+  main: {
+    scripted: { ...flows, ...silencing, ...looks, ...schedules, ...responder, ...handPages },
+    unscripted: { ...noscript, ...responder, ...handPages },
+  },
+  looks: { scripted: looks },
+};
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;
 const TEST_TIMEOUT = 300000;
@@ -83,16 +92,16 @@ async function withTimeout(work) {
   }
 }
 
-async function play({ name, binary, look, flows: hasFlows, url, prefixed, big, storm, clustered, kubernetes }) {
-  const tests = LOOKS[look].javaScriptEnabled === false ? unscripted : hasFlows ? scripted : looks;
+async function play({ name, binary, look, suite, url, prefixed, big, storm, clustered, kubernetes }) {
+  const tests = SUITES[suite][LOOKS[look].javaScriptEnabled === false ? "unscripted" : "scripted"];
   const where = (title) => `${name} ${look}: ${title}`;
   const chosen = Object.entries(tests).filter(([title]) => wanted.test(where(title)));
   if (!chosen.length) return;
   const silences = await seed(url);
   const prefixedSilences = await shared(prefixed, () => seed(prefixed));
   await shared(big, () => bulk(big));
-  if (hasFlows) await shared(kubernetes, () => seedKubernetes(kubernetes));
-  if (hasFlows) await shared(storm, () => seedStorm(storm));
+  if (suite !== "looks") await shared(kubernetes, () => seedKubernetes(kubernetes));
+  if (suite === "all") await shared(storm, () => seedStorm(storm));
   // Most pages do not refresh in the tests, so history must have the seeded alerts before the first test.
   for (const server of [url, prefixed]) await untilRecorded(server, "kind=notification&filter=alertname=NodeDown");
   const [{ fingerprint }] = await (

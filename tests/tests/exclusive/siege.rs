@@ -31,10 +31,10 @@ const POST_MAX: Duration = Duration::from_secs(25);
 const GOSSIP_MAX: Duration = Duration::from_secs(30);
 
 campana_tests::on_both! {
-    idle_and_slow_clients,
-    bodies_of_a_hundred_megabytes,
-    a_receiver_that_never_responds,
-    a_receiver_that_always_fails,
+    idle_and_slow_clients: "needs the machine to itself",
+    bodies_of_a_hundred_megabytes: "needs the machine to itself",
+    a_receiver_that_never_responds: "needs the machine to itself",
+    a_receiver_that_always_fails: "needs the machine to itself",
 }
 
 /// Returns the full or the short size, depending on `CAMPANA_SIEGE`.

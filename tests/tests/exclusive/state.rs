@@ -14,7 +14,7 @@ use campana_tests::{
 };
 
 campana_tests::on_both! {
-    a_joining_member_has_every_silence_before_it_notifies,
+    a_joining_member_has_every_silence_before_it_notifies: "needs the machine to itself",
 }
 
 /// Enough silences to exceed 20 MiB with their comments, the most that some members accept at once.

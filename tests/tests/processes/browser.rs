@@ -17,20 +17,23 @@ use campana_tests::{
 };
 use serde_json::json;
 
-/// The theme and viewport variants of `tests/browser/lib.mjs`, slowest first. Each names the server
-/// that it runs on, and whether it plays the flows or only checks the appearance of the pages.
-/// Core renders the pages, so each server plays each flow once.
-const VARIANTS: [(&str, &str, bool); 6] = [
-    ("narrow", "campana", true),
-    ("dark", "campana-std", true),
-    ("noscript", "campana", true),
-    ("noscript-narrow", "campana-std", true),
-    ("light", "campana", false),
-    ("dark-narrow", "campana-std", false),
+/// The theme and viewport variants of `tests/browser/lib.mjs`, slowest first.
+const VARIANTS: [&str; 6] =
+    ["narrow", "dark", "noscript", "noscript-narrow", "light", "dark-narrow"];
+
+/// The server, the variant and the suite of `tests/browser/run.mjs` that run by default. Core
+/// renders the pages, so one server stands for both.
+const MAIN: [(&str, &str, &str); 3] = [
+    ("campana", "narrow", "main"),
+    ("campana-std", "dark", "looks"),
+    ("campana-std", "noscript-narrow", "main"),
 ];
 
 /// The environment variable that plays everything in every variant, on both servers.
 const ALL: &str = "CAMPANA_BROWSER_ALL";
+
+/// The environment variable that selects some of those tests.
+const ONLY: &str = "CAMPANA_BROWSER_ONLY";
 
 /// The variants that run through nginx, which strips [`PROXY_PREFIX`].
 const PROXIED_VARIANTS: [&str; 2] = ["dark", "noscript-narrow"];
@@ -97,7 +100,7 @@ fn cluster(data: &Path) -> [Program; 2] {
 #[ignore = "needs Chromium, Node.js and nginx"]
 fn both_servers_pass_the_browser_tests() {
     let chromium = chromium();
-    let plays_all = env::var_os(ALL).is_some();
+    let plays_all = [ALL, ONLY].into_iter().any(|name| env::var_os(name).is_some());
     let data = campana_tests::tempdir();
     let clustered = cluster(data.path());
     let mut programs = Vec::new();
@@ -112,7 +115,9 @@ fn both_servers_pass_the_browser_tests() {
         let big = start("big", &[]);
         let storm = start("storm", &[]);
         let kubernetes = serve_kubernetes(name, &data.path().join(format!("{name}-kubernetes")));
-        for (variant, _, has_flows) in VARIANTS.into_iter().filter(|it| plays_all || it.1 == name) {
+        let runs =
+            if plays_all { &VARIANTS.map(|variant| (name, variant, "all"))[..] } else { &MAIN };
+        for &(_, variant, suite) in runs.iter().filter(|(server, ..)| *server == name) {
             let url = if PROXIED_VARIANTS.contains(&variant) {
                 let (url, both) =
                     serve_proxied(name, &data.path().join(format!("{name}-{variant}")));
@@ -125,7 +130,7 @@ fn both_servers_pass_the_browser_tests() {
                 "name": name,
                 "binary": built_program(name),
                 "look": variant,
-                "flows": has_flows || plays_all,
+                "suite": suite,
                 "url": url,
                 "prefixed": prefixed,
                 "big": big,
@@ -137,10 +142,10 @@ fn both_servers_pass_the_browser_tests() {
         programs.push(kubernetes);
     }
     // Interleave the servers, so that the slow variants start early on both.
-    servers.sort_by_key(|server| VARIANTS.iter().position(|it| server["look"] == it.0));
+    servers.sort_by_key(|server| VARIANTS.iter().position(|variant| server["look"] == *variant));
     let status = Command::new("node")
         .arg("run.mjs")
-        .args(env::var_os("CAMPANA_BROWSER_ONLY"))
+        .args(env::var_os(ONLY))
         .current_dir(directory())
         .env("CAMPANA_BROWSER_SERVERS", json!(servers).to_string())
         .env(CHROMIUM, chromium)

@@ -2,7 +2,7 @@
 
 use super::{
     report,
-    source::{line_of, sources},
+    source::{line_of, read, sources},
 };
 
 #[test]
@@ -20,4 +20,21 @@ fn an_ignored_test_names_its_prerequisite_or_is_a_measurement() {
         }
     }
     report("an ignored test needs a program, or is named measurement_of_...", &problems);
+}
+
+#[test]
+fn ci_runs_the_ignored_tests_of_every_binary() {
+    let script = read(".ci/run").replace("\\\n", " ");
+    let commands = Vec::from_iter(script.lines().filter(|line| line.contains(" --ignored")));
+    let is_run = |path: &str| {
+        let binary = path.split_once("/tests/").and_then(|(_, rest)| rest.split_once('/'));
+        let Some((binary, _)) = binary else { return false };
+        commands.iter().any(|command| command.contains(&format!(" --test {binary} ")))
+    };
+    let problems = (sources().into_iter())
+        // The macro `on_both!` is defined there.
+        .filter(|source| source.path != "tests/src/drivers.rs")
+        .filter(|source| source.code.contains("#[ignore") && !is_run(&source.path))
+        .map(|source| format!("{}: .ci/run does not pass --ignored to its binary", source.path));
+    report("an ignored test runs in .ci/run", &Vec::from_iter(problems));
 }

@@ -258,6 +258,7 @@ fn a_single_post_must_survive_a_second_post_and_linger_for_an_hour() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn random_runs_have_pages_that_arrive_and_end() {
     let schedules = (1..).map(|seed| generate(Profile::OnCall, seed));
     let mut missing = vec!["lost page: a page by hand", "resolution: a page ends"];

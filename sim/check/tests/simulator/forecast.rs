@@ -247,6 +247,7 @@ fn sums(counts: Vec<[usize; 2]>) -> [usize; 2] {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn the_forecast_of_an_alert_is_what_the_server_sends() {
     fn check(seed: u64, ends: bool) -> [usize; 2] {
         let mut server = Server::new(seed);
@@ -277,6 +278,7 @@ fn the_forecast_of_an_alert_is_what_the_server_sends() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn the_forecast_of_a_silence_is_the_difference_that_it_makes() {
     let [held_back, at_its_end] = sums(for_each_seed(20, &[], |seed| {
         let (mut server, without) = (Server::new(seed), Server::new(seed).watch());
@@ -343,6 +345,7 @@ fn a_notification_that_is_being_retried_is_not_shown_as_delivered() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_forecast_says_whether_it_was_cut_short() {
     let config = campana_sim_world::fleet::config("1s", "5m", "4h");
     let mut server = Server::new(1);

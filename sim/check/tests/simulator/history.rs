@@ -167,6 +167,7 @@ fn check_history(seed: u64, fleet: &mut Fleet) -> usize {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn history_and_its_replay_have_what_the_receivers_got() {
     let compared = for_each_seed(40, &[77, 311, 376, 719, 1571], |seed| {
         let mut fleet = Workload::new(seed, Faults { outages: seed % 2 == 0, ..ALL })
@@ -179,6 +180,7 @@ fn history_and_its_replay_have_what_the_receivers_got() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn the_history_of_a_member_has_only_what_its_peers_sent() {
     let of_peers = for_each_seed(6, &[1072], |seed| {
         let mut fleet = Workload::new(seed, Faults { flags: false, ..ALL })
@@ -261,6 +263,7 @@ fn check_what_if(seed: u64, workload: &Workload, other: &Setup) -> usize {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn what_if_is_what_a_second_run_sends() {
     let compared = for_each_seed(30, &[1627, 1689], |seed| {
         let workload = Workload::new(seed, Faults { crashes: false, outages: false, ..ALL });

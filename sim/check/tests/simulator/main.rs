@@ -1,4 +1,6 @@
 //! Tests on virtual time. They share one binary, so that core is linked once.
+//!
+//! A test that takes seconds of CPU time is ignored. `.ci/run` plays it in an optimized build.
 
 mod checked_lists;
 mod checked_pages;

@@ -1,7 +1,7 @@
 //! Random runs are deterministic and pass their checks, and the checks are independent of core.
 //!
-//! The first seeds of some profiles show here that the checks have cases. The sweeps of `.ci/run`
-//! continue after them.
+//! The first seeds of some profiles show here that the checks have cases. `.ci/run` plays them in
+//! an optimized build, and its sweeps continue after them.
 
 use std::{
     collections::BTreeMap,
@@ -46,6 +46,7 @@ fn passing_cases(name: &str, schedules: impl IntoIterator<Item = Schedule>) -> u
 const DELIVERED: &str = "delivery: a firing alert is delivered";
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn every_profile_is_deterministic() {
     for ((name, profile), has_default_flags) in
         Profile::ALL.into_iter().zip([true, false].repeat(4))
@@ -70,6 +71,7 @@ fn plain_settings_are_the_defaults() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn events_around_a_flush_cause_no_violation() {
     // The last four seeds have found bugs.
     let seeds = (1..=60).chain([26_667, 33_608, 35_526, 35_865]);
@@ -78,6 +80,7 @@ fn events_around_a_flush_cause_no_violation() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn delivery_schedules_are_no_worse_than_the_model_and_keep_their_limits() {
     let schedules = (1..=100).map(|seed| generate(Profile::Delivery, seed));
     let cases = all_passing_cases(schedules);
@@ -86,6 +89,7 @@ fn delivery_schedules_are_no_worse_than_the_model_and_keep_their_limits() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn seeds_that_have_found_bugs_pass() {
     let mixed = [
         984, 1316, 2253, 2652, 2750, 2811, 2918, 3387, 3677, 3972, 4402, 4480, 4949, 5005, 5336,
@@ -108,6 +112,7 @@ fn seeds_that_have_found_bugs_pass() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn random_runs_page_the_person_on_call() {
     let bounds = Bounds { members: Some(2), duration: 600.0, ..Bounds::default() };
     let schedules = (1..=30).map(|seed| generate_within(Profile::Mixed, seed, &bounds));
@@ -116,6 +121,7 @@ fn random_runs_page_the_person_on_call() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn random_runs_lose_no_step() {
     let schedules = (1..=4).map(|seed| generate(Profile::OnCall, seed));
     assert!(passing_cases("escalation: a due step is sent", schedules) > 0);
@@ -161,6 +167,7 @@ fn delay_posts(schedule: &mut Schedule, member: usize, by: f64) {
 
 /// Each coincidence has caused a bug. Its second argument varies the timing by up to a second.
 #[test]
+#[ignore = "needs an optimized build"]
 fn rare_coincidences_cause_no_violation() {
     let coincidences: [fn(&mut Schedule, f64); 6] = [
         // Two members decide at once, with a short peer timeout.
@@ -262,6 +269,7 @@ fn a_falsified_summary_of_old_pages_violates_its_invariant() {
 
 /// Removes or moves all notifications of random runs with all features.
 #[test]
+#[ignore = "needs an optimized build"]
 fn every_invariant_notices_a_falsified_run() {
     let mut missing = vec![
         "answers",

@@ -27,6 +27,7 @@ fn read(file: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn every_schedule_passes() {
     let (names, failures) = (names(), Mutex::new(Vec::new()));
     let jobs = thread::available_parallelism().map_or(2, |it| it.get() as u64);

@@ -17,6 +17,7 @@ fn received(fleet: &Fleet) -> BTreeSet<(&'static str, String)> {
 }
 
 #[test]
+#[ignore = "needs much CPU time"]
 fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
     let seeds = std::env::var("CAMPANA_SEEDS").unwrap_or_else(|_| "30".into());
     let (first, last) = seeds.split_once("..").unwrap_or(("1", &seeds));

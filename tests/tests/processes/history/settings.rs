@@ -25,6 +25,7 @@ struct Schema {
 }
 
 #[test]
+#[ignore = "needs much CPU time"]
 fn a_change_of_any_key_is_reported() {
     let samples = serde_json::from_slice(&fs::read(SAMPLES).expect("a file")).expect("JSON");
     let schema = Schema { sections: sections(), samples };

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use super::{Output, ctl, json_of, recording::Recording};
 
 campana_tests::on_both! {
-    a_job_that_exceeds_its_budget_fails,
+    a_job_that_exceeds_its_budget_fails: "needs much CPU time",
 }
 
 const CONFIG: &str = "

@@ -41,6 +41,7 @@ fn features(history: &RecordedHistory) -> [usize; 4] {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn history_and_its_replay_have_what_the_receivers_got() {
     let counts =
         for_each_seed(20, &[91, 399, 430, 772, 913, 977, 1159, 1507, 1908, 1972], |seed| {
@@ -55,6 +56,7 @@ fn history_and_its_replay_have_what_the_receivers_got() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn what_if_is_what_a_second_run_sends() {
     let compared = for_each_seed(12, &[144, 1750, 1861], |seed| {
         let faults = Faults { crashes: false, outages: false, ..ALL };

@@ -273,6 +273,7 @@ fn a_shutdown_does_not_dial_into_a_call() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_healthy_cluster_leaves_all_calls_to_its_first_member() {
     // The later alerts begin at every moment around the end of the first call.
     for start in 16..32 {

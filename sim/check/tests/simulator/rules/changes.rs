@@ -59,6 +59,7 @@ impl Test {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_pending_page_follows_its_integration_and_no_other_is_notified_again() {
     for (way, order) in cases() {
         for new in [&["pager", "chat"][..], &["pager"]] {
@@ -85,6 +86,7 @@ fn a_pending_page_follows_its_integration_and_no_other_is_notified_again() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_new_order_repeats_no_delivered_page() {
     for (way, order) in cases() {
         for new in [&["pager", "chat"][..], &["pager"]] {

@@ -201,6 +201,7 @@ fn a_new_member_sends_an_old_resolution_when_it_repeats_or_after_three_minutes()
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn an_edit_at_a_fast_clock_leaves_no_gap_and_unmutes_at_once() {
     // By the last clock, the first silence has ended already.
     for (ahead, lasts) in [(20, DAY), (120, DAY), (7200, DAY), (7200, HOUR)] {

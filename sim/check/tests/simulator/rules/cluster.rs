@@ -97,6 +97,7 @@ fn an_alert_that_resolves_while_the_cluster_settles_is_delivered() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn healthy_members_deliver_a_storm_once_however_long_the_queue_is() {
     // Four minutes of work, against a peer timeout of 15 s and a group interval of a minute.
     let mut test = Test::new(3, &config("group_interval: 1m", ""), &[]);

@@ -160,6 +160,7 @@ fn a_failing_entry_does_not_delay_the_next() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn an_alert_that_resolves_undelivered_goes_on_until_one_entry_has_it() {
     for (members, interval) in [(1, "interval: 60s"), (1, "interval: 5m"), (2, "interval: 60s")] {
         let mut test = started(members, &[("interval: 60s", interval)]);

@@ -134,6 +134,7 @@ impl Site {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_site_that_returns_sends_no_acknowledged_step_and_no_healthy_heartbeat() {
     for gets_alerts in [true, false] {
         for uplink in [responds(503, None, 0.0), Behaviour::Refuses] {

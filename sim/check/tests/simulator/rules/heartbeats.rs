@@ -475,6 +475,7 @@ fn restarts_do_not_extend_the_grace_period_of_a_new_heartbeat() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_job_that_keeps_failing_is_one_firing() {
     for story in ["restart", "empty disk", "missing"] {
         let mut test = start(3, &job(if story == "missing" { "1m" } else { "1d" }));

@@ -56,6 +56,7 @@ fn resolve(test: &mut Test, second: f64) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_step_under_the_key_of_an_earlier_notification_opens_and_resolves_its_own_incident() {
     for system in SYSTEMS {
         for members in [1, 3] {

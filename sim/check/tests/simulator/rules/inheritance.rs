@@ -113,6 +113,7 @@ fn a_removed_route_pages_nobody_who_has_got_the_alert() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_removed_or_replaced_step_does_not_page_the_route_again() {
     for after in [routed(&["chat"]), escalating("new")] {
         assert_edit(&escalating("dead"), &after, &[], [&PAGE, &NOTHING, &NOTHING]);
@@ -120,6 +121,7 @@ fn a_removed_or_replaced_step_does_not_page_the_route_again() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_destination_has_got_the_alert_under_any_name_and_in_any_group() {
     for route in ["chat2", "chat, group_by: [instance]"] {
         let (before, after) = (routed(&["dead", "chat"]), routed(&[route]));
@@ -133,6 +135,7 @@ fn a_page_that_nobody_has_got_goes_to_the_new_receiver() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_page_follows_its_renamed_or_regrouped_receiver() {
     for route in ["dead2", "dead, group_by: [instance]"] {
         let (before, after) = (routed(&["dead", "chat"]), routed(&[route, "chat"]));
@@ -141,24 +144,28 @@ fn a_page_follows_its_renamed_or_regrouped_receiver() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_dead_destination_with_a_page_of_its_own_gets_that_one() {
     let (before, after) = (routed(&["dead", "chat"]), routed(&["chat"]));
     assert_edit(&before, &after, &["chat"], [&PAGE, &NOTHING, &NOTHING]);
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn the_pages_of_receivers_that_are_all_removed_become_one() {
     let (before, after) = (routed(&["dead", "chat"]), routed(&["new"]));
     assert_edit(&before, &after, &["chat"], [&NOTHING, &NOTHING, &PAGE]);
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn dead_receivers_that_are_all_renamed_keep_their_pages() {
     let (before, after) = (routed(&["dead", "chat"]), routed(&["chat2", "dead2"]));
     assert_edit(&before, &after, &["chat"], [&PAGE, &PAGE, &NOTHING]);
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_former_holder_gets_the_page_back_when_the_edit_is_reverted() {
     for (members, at, _) in CASES {
         let mut test = fired(members, &routed(&["dead"]), &["new"]);
@@ -170,6 +177,7 @@ fn a_former_holder_gets_the_page_back_when_the_edit_is_reverted() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_receiver_that_has_got_the_alert_is_remembered_while_it_is_removed() {
     for (members, at, _) in CASES {
         let mut test = fired(members, &routed(&["dead", "chat"]), &[]);
@@ -247,6 +255,7 @@ fn an_earlier_firing_is_no_evidence_if_a_time_interval_has_held_its_resolution()
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_held_resolution_parts_two_firings_at_a_peer_and_after_a_restart() {
     let chat = "chat, group_by: [instance], mute_time_intervals: [hours]";
     for (members, restarts) in [(1, false), (1, true), (2, false)] {
@@ -272,6 +281,7 @@ fn a_held_resolution_parts_two_firings_at_a_peer_and_after_a_restart() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_firing_whose_resolution_a_time_interval_has_held_is_evidence() {
     let chat = "chat, mute_time_intervals: [hours]";
     for (members, at, _) in CASES {
@@ -302,6 +312,7 @@ fn a_time_interval_that_is_over_does_not_turn_a_flap_into_two_firings() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_firing_that_was_muted_after_its_delivery_is_evidence_and_a_later_one_is_not() {
     let rule = "inhibit_rules: [{source_matchers: [instance=i], target_matchers: [instance=a]}]\n";
     let with = |routes: &[&str]| routed(routes) + rule;
@@ -394,6 +405,7 @@ fn a_flap_is_two_firings_while_a_time_interval_mutes_the_route() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_resolution_alone_is_no_evidence() {
     // The routes have one group key, but the alert begins and ends between two flushes of `chat`.
     let chat = "chat, group_interval: 300s";
@@ -467,6 +479,7 @@ fn a_page_that_only_a_lost_peer_had_is_no_evidence() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_page_that_only_a_new_key_has_caused_ends_with_its_alert() {
     for route in ["chat2", "chat, group_by: [instance]"] {
         for (members, recovers_at) in [(1, PENDING), (1, OLD), (2, PENDING), (2, OLD)] {
@@ -481,6 +494,7 @@ fn a_page_that_only_a_new_key_has_caused_ends_with_its_alert() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn such_a_page_also_ends_if_the_edit_is_reverted() {
     for route in ["chat2", "chat, group_by: [instance]"] {
         for (members, restarts) in [(1, false), (1, true), (2, false)] {
@@ -538,6 +552,7 @@ fn with_team(test: &Test, routes: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_team_that_has_got_the_alert_counts_with_all_its_people() {
     for (members, at, _) in CASES {
         for (ann_status, for_bob) in [(200, &NOTHING[..]), (503, &PAGE[..])] {
@@ -608,6 +623,7 @@ fn a_start_that_renames_a_receiver_resolves_no_restored_alert() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_corrected_url_gets_its_page_although_a_sibling_differs_only_in_its_token() {
     let with = |url: &str| {
         let hooks = format!("[{{url: 'http://chat/?token=a'}}, {{url: 'http://{url}/?token=b'}}]");
@@ -617,6 +633,7 @@ fn a_corrected_url_gets_its_page_although_a_sibling_differs_only_in_its_token() 
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_channel_that_a_template_selects_does_not_count_for_another() {
     let with = |name: &str| {
         let routes = ["chat", "dead"]
@@ -643,6 +660,7 @@ fn muted_for_two_hours(members: u32, routes: &[&str], then: &[&str], down: &[&st
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_time_interval_ends_an_old_page_if_somebody_has_got_the_alert_or_will() {
     let routes = ["dead, HOURS", "chat"];
     for members in [1, 2] {
@@ -678,6 +696,7 @@ fn an_old_page_does_not_yield_to_a_pending_one_that_a_time_interval_then_ends() 
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn the_last_old_page_of_an_alert_waits_for_its_route() {
     let [night, chat] = ["dead, HOURS", "chat, HOURS"];
     for members in [1, 2] {

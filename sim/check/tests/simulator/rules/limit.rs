@@ -31,6 +31,7 @@ impl Test {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_storm_and_its_end_take_five_notifications_and_one_summary_each() {
     for members in [1, 3] {
         let mut test = storm(members, &config("", ""));
@@ -143,6 +144,7 @@ fn the_excess_stays_pending_through_restarts_and_reloads() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_failed_summary_is_retried_and_falls_back() {
     let rest = "  on_failure: {receiver: other, after: 2m}\n\
                 - {name: other, webhook_configs: [{url: 'http://other/'}]}";

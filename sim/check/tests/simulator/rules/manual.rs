@@ -161,6 +161,7 @@ fn a_refused_request_says_why_and_changes_nothing() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_backup_who_has_acknowledged_reaches_the_next_step() {
     for members in [1, 3] {
         for story in ["by time", "by hand", "twice", "expired", "restart", "repeat"] {

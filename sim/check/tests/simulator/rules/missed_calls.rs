@@ -297,8 +297,19 @@ fn judge(row: Row) -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_missed_call_never_counts_as_heard_and_disturbs_nothing_else() {
-    let (rows, failures) = (rows(), Mutex::new(Vec::new()));
+    assert_rows_pass(&rows());
+}
+
+#[test]
+fn a_sample_of_the_table_passes() {
+    // Each number and course has 32 rows, so this step takes one or two, with changing settings.
+    assert_rows_pass(&Vec::from_iter(rows().into_iter().step_by(23)));
+}
+
+fn assert_rows_pass(rows: &[Row]) {
+    let failures = Mutex::new(Vec::new());
     let jobs = thread::available_parallelism().map_or(2, |it| it.get() as u64);
     let run = |index: u64| {
         let row = rows[index as usize];
@@ -322,6 +333,25 @@ const ASLEEP: Row = Row {
     course: Course::Steady,
     groups: 1,
 };
+
+#[test]
+fn an_unanswered_call_is_repeated_until_it_is_acknowledged() {
+    use Number::{Answers, FailsAtOnce};
+    for numbers in [&[Answers, FailsAtOnce], &[FailsAtOnce, FailsAtOnce]] {
+        let mut schedule = Row { numbers, has_limit: false, ..ASLEEP }.schedule();
+        let span = Span::new(START + FLUSHES[1] + 2.0, DAY);
+        let selector = Selector::Group(0);
+        schedule.acknowledgements.push(Acknowledgement { member: 0, selector, span });
+        schedule.end += 3.0 * FLUSHES[1];
+        let (run, fleet) = play_on_fleet(&schedule, false).expect("it runs");
+        let missed = run.attempts.iter().filter(|call| call.webhook == 1);
+        assert_eq!(Vec::from_iter(missed.map(|call| (call.at - START).floor())), FLUSHES[..2]);
+        // Only the poll for the last call's receipt follows the acknowledgement.
+        let last_request = fleet.world.receivers().received("phones").last().expect("a request");
+        let last_at = fleet.world.age_at(last_request.at).as_secs_f64();
+        assert!((span.from..span.from + 5.0).contains(&last_at), "{numbers:?}: {last_at}");
+    }
+}
 
 #[test]
 fn a_reload_repeats_a_lost_step_only_with_other_settings() {
@@ -553,6 +583,7 @@ fn a_later_members_turn_does_not_replace_the_redial_of_a_busy_phone() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_later_member_calls_a_missed_number_although_requests_for_another_fail() {
     // The time of the ring decides which member reads the receipt. During a restart of the first
     // member, the second places the call.

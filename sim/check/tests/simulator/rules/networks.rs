@@ -50,6 +50,7 @@ impl Test {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_site_that_returns_does_not_replay_its_backlog() {
     for members in [2, 3] {
         for gossip_lag in [0.0, 3.0] {
@@ -123,6 +124,7 @@ fn a_server_without_peers_sends_its_backlog_at_once() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_burst_is_deduplicated_without_tcp() {
     for (members, groups) in [(2, 40), (3, 40), (3, 1000)] {
         let mut test = Test::new(members, &config("", ""), &[]);
@@ -154,6 +156,7 @@ fn large_groups_are_deduplicated_on_a_path_that_drops_large_packets() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_silence_that_is_expired_at_a_fast_clock_ends_everywhere() {
     // By the fast clock, the short silence has ended already.
     for (ahead, lasts) in [(180, DAY), (7200, DAY), (7200, HOUR)] {

@@ -206,6 +206,7 @@ fn large_pages(count: usize, are_shared: bool) -> Test {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn the_pages_of_one_alert_share_its_memory_and_keep_its_text_through_a_restart() {
     let mut test = large_pages(400, true);
     test.kill(0);
@@ -237,6 +238,7 @@ fn large_summaries_that_are_due_together_are_sent_one_after_the_other() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn beyond_32_mib_the_integration_with_the_most_abandons_its_least_severe_pages() {
     let mut test = large_pages(600, false);
     // 512 texts fill the memory, and each page adds a little.

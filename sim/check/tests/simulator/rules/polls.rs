@@ -38,6 +38,7 @@ fn pushover_gets_one_poll_at_a_time() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn refused_polls_back_off_and_resume() {
     for ((medium, service), (groups, status)) in
         SERVICES.into_iter().flat_map(|it| [(1, 400), (100, 401), (100, 429)].map(|to| (it, to)))
@@ -80,6 +81,7 @@ fn a_receiver_test_fails_if_replies_or_receipts_cannot_be_read() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn an_accepted_message_ends_the_waits_after_refusals() {
     for (medium, service) in SERVICES {
         for (members, groups, status) in [(1, 1, 401), (1, 3, 401), (3, 3, 401), (1, 3, 429)] {

@@ -30,6 +30,7 @@ impl Test {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_deferred_number_gets_an_alert_that_has_resolved_and_delays_no_other_number() {
     for (members, restarts) in [(1, false), (1, true), (2, false), (2, true)] {
         let text = config("group_interval: 30s", "")

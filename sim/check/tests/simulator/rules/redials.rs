@@ -63,6 +63,7 @@ fn a_sleeper_hears_the_critical_alert_of_a_storm_within_eight_minutes() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_phone_that_nobody_answers_rings_twice_per_flush() {
     for members in [1, 3] {
         for schedule in [night(members, &[0.0], DAY), storm(members, DAY)] {
@@ -74,6 +75,7 @@ fn a_phone_that_nobody_answers_rings_twice_per_flush() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn an_acknowledgement_a_mute_or_a_handoff_ends_the_redial() {
     const SPAN: Span = Span::new(START + 80.0, START + 2.0 * HOUR);
     let changes: [fn(&mut Schedule); 3] = [
@@ -107,6 +109,7 @@ fn an_acknowledgement_a_mute_or_a_handoff_ends_the_redial() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_redial_delays_no_step_and_no_fallback() {
     for members in [1, 3] {
         let mut schedule = night(members, &[0.0], DAY);

@@ -20,6 +20,7 @@ receivers:
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn members_that_reload_one_by_one_deliver_to_an_integration_that_has_moved() {
     let (old, new) = (two_webhooks("chat", "pager"), two_webhooks("pager", "chat"));
     let mut lost = Vec::new();

@@ -26,6 +26,7 @@ fn first_step(test: &Test) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn the_timer_continues_if_the_start_is_within_a_group_interval_of_the_end() {
     for members in [1, 3] {
         for (start, step_at) in

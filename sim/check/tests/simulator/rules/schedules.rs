@@ -113,6 +113,7 @@ fn whoever_calls_for_help_is_not_paged_by_that() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn history_has_the_people_and_the_reasons_on_every_member() {
     let mut test = paged(2, &[]);
     test.until(100.0);

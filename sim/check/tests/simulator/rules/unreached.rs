@@ -20,6 +20,7 @@ fn failing(members: u32, edits: &[Edit], hosts: &[&str]) -> Test {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn the_fallback_gets_the_alert_five_minutes_after_the_final_entry_and_then_its_resolution() {
     for members in [1, 3] {
         let mut test = failing(members, &[], &ANN);
@@ -41,6 +42,7 @@ fn an_alert_that_resolves_unseen_reaches_the_fallback_once() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_channel_that_comes_twice_has_its_five_minutes_after_the_second_time() {
     let twice = ("{after: 5m, receiver: call}", "{after: 5m, receiver: push}");
     for members in [1, 3] {
@@ -145,6 +147,7 @@ fn a_broken_channel_neither_hides_nor_delays_a_firing_between_two_flushes() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn one_working_channel_wakes_nobody_else_even_when_the_other_pages_are_old() {
     for edits in [&[][..], &[ON_FAILURE]] {
         for working in ANN {
@@ -232,6 +235,7 @@ fn the_fallback_of_another_schedule_of_the_same_person_gets_nothing() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_person_who_is_the_fallback_begins_at_their_first_entry() {
     const MANAGERS: [Edit; 3] = [
         ("fallback: everyone", "fallback: second"),

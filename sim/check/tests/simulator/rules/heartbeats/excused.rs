@@ -75,6 +75,7 @@ fn a_run_stays_excused_or_missed_when_the_windows_are_edited() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_member_that_was_down_while_a_window_came_and_went_knows_its_excused_runs() {
     let (with, without) = (&holiday(), &extensions(DAILY, ""));
     let (added, removed) = (20 * HOUR, DAY + 12 * HOUR);
@@ -90,6 +91,7 @@ fn a_member_that_was_down_while_a_window_came_and_went_knows_its_excused_runs() 
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_window_that_only_a_peer_has_had_excuses_nothing_on_a_member_that_ran_without_it() {
     let (with, without) = (&holiday(), &extensions(DAILY, ""));
     let (added, removed) = (20 * HOUR, DAY + 9 * HOUR + 30);

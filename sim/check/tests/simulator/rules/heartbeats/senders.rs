@@ -161,6 +161,7 @@ fn a_failure_is_one_firing_across_restarts_and_new_disks() {
 }
 
 #[test]
+#[ignore = "needs an optimized build"]
 fn a_failure_outlasts_the_retention_and_a_long_downtime() {
     let mut test = start(1, "{name: job}");
     beat(&mut test, 0, "job/1?instance=a");
