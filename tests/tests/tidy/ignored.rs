@@ -19,7 +19,7 @@ fn an_ignored_test_names_its_prerequisite_or_is_a_measurement() {
             }
         }
     }
-    report("an ignored test needs a program, or is named measurement_of_...", &problems);
+    report("an ignored test names its prerequisite, or is named measurement_of_...", &problems);
 }
 
 #[test]

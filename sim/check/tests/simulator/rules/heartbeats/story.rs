@@ -67,6 +67,7 @@ pub(super) fn notifications(
     let fleet = match members {
         1 => Fleet::standalone(1, spec),
         _ => {
+            // A story lasts for days, and its times are whole minutes.
             let flags = SLOW_GOSSIP.map(String::from).into();
             let spec = HostSpec { flags, ..spec };
             Fleet::unsettled(1, members, |_| spec.clone())
