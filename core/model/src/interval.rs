@@ -58,6 +58,11 @@ impl Spec {
             && any_matches(&self.weekdays, |range| range.contains(weekday(day_number)))
             && any_matches(&self.years, |range| range.contains(year))
     }
+
+    /// Returns whether the rule names dates, and not only weekdays and times of day.
+    pub(crate) const fn has_dates(&self) -> bool {
+        self.days_of_month.is_some() || self.months.is_some() || self.years.is_some()
+    }
 }
 
 fn any_matches<T>(ranges: &Option<Vec<T>>, is_match: impl Fn(&T) -> bool) -> bool {

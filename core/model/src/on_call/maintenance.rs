@@ -87,10 +87,12 @@ impl MaintenanceWindow {
         !self.is_scheduled(intervals, at) && self.is_in_grace(intervals, at)
     }
 
-    /// Returns whether the window has an equality matcher on the label `heartbeat`.
-    pub(super) fn names_heartbeat(&self) -> bool {
+    /// Returns whether the window has an equality matcher on the label `heartbeat`, and is about
+    /// dates. Weekdays and times of day say when people rest; a job has its own schedule for those.
+    pub(super) fn can_pause(&self, intervals: &Intervals) -> bool {
         let mut matchers = self.matchers.iter();
         matchers.any(|matcher| matcher.name() == HEARTBEAT_LABEL && matcher.op() == Op::Equal)
+            && (self.during.is_empty() || self.specs(intervals).any(Spec::has_dates))
     }
 
     /// Returns whether the window can be a pause if it is new at a time. One without `during`
@@ -99,15 +101,19 @@ impl MaintenanceWindow {
         !self.during.is_empty() || self.until.is_none_or(|end| end.since(start) >= PAUSE_MIN)
     }
 
-    /// Returns the end of the occurrence around `at`, if it covers 24 hours or a calendar day. The
-    /// search for that end stops at `horizon`.
+    /// Returns the end of the dates around `at`, if their occurrence covers 24 hours or a calendar
+    /// day. The search for that end stops at `horizon`.
     pub(super) fn pause_end(
         &self,
         intervals: &Intervals,
         at: Timestamp,
         horizon: Timestamp,
     ) -> Option<Timestamp> {
-        if !self.is_scheduled(intervals, at) {
+        let is_dated = |at| {
+            let covers = |spec: &Spec| spec.has_dates() && spec.contains(at);
+            self.during.is_empty() || self.specs(intervals).any(covers)
+        };
+        if !self.is_scheduled(intervals, at) || !is_dated(at) {
             return None;
         }
         let edges = |from| successors(Some(from), |edge| self.next_edge(intervals, *edge));
@@ -122,7 +128,7 @@ impl MaintenanceWindow {
         let mut locations = self.specs(intervals).filter_map(|spec| spec.location.as_ref());
         let is_pause = end.since(start) >= PAUSE_MIN
             || locations.any(|location| covers_calendar_day(location, start, end));
-        is_pause.then_some(end)
+        is_pause.then(|| edges(at).find(|edge| *edge >= end || !is_dated(*edge)).unwrap_or(end))
     }
 
     /// Returns the rules of its time intervals.

@@ -43,7 +43,8 @@ impl JobSchedule {
         Ok(Self { expression, location, grace, times })
     }
 
-    /// Returns the first scheduled time after `at`, with daylight saving time as in cron.
+    /// Returns the first scheduled time after `at`. None is in an hour that daylight saving time
+    /// skips: cron makes up for such a run, but Kubernetes does not.
     pub(crate) fn next_after(&self, at: Timestamp) -> Timestamp {
         let next = match self.times.has_fixed_times {
             true => self.next_fixed_time(at),
@@ -52,13 +53,18 @@ impl JobSchedule {
         next.unwrap_or(Timestamp::MAX)
     }
 
-    /// A skipped time is due at the end of the gap, and a repeated one only once.
+    /// A repeated time is due only once.
     fn next_fixed_time(&self, at: Timestamp) -> Option<Timestamp> {
         let (utc, _) = at.parts();
         let now = utc + self.location.offset_seconds(utc);
         let times = successors(self.next_local(now), |local| self.next_local(*local));
+        let mut shown = times.filter_map(|local| {
+            let instant = first_instant(&self.location, local);
+            let (utc, _) = instant.parts();
+            (utc + self.location.offset_seconds(utc) == local).then_some(instant)
+        });
         // In a repeated hour, the next local times have already passed.
-        times.map(|local| first_instant(&self.location, local)).find(|instant| *instant > at)
+        shown.find(|instant| *instant > at)
     }
 
     /// The job runs whenever the clock shows one of its times.

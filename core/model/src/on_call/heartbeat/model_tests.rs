@@ -10,8 +10,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::{
     interval::{
-        Intervals, Location, Spec, TimeInterval, parse_location, parse_time_range,
-        parse_weekday_range,
+        Intervals, Location, Spec, TimeInterval, parse_location, parse_month_range,
+        parse_time_range, parse_weekday_range,
     },
     on_call::{MaintenanceWindow, MaintenanceWindows},
 };
@@ -87,7 +87,7 @@ fn local_minute(location: &Location, utc: i64) -> i64 {
     utc + location.offset_seconds(utc * 60) / 60
 }
 
-/// Returns the minutes of the year in which cron starts the job.
+/// Returns the minutes of the year in which cron starts the job, without those that it makes up for.
 fn runs_of_cron(fields: &[Field; 5], location: &Location) -> Vec<i64> {
     let [minute, hour, day, month, day_of_week] = fields;
     let matches = |local: i64| {
@@ -98,13 +98,13 @@ fn runs_of_cron(fields: &[Field; 5], location: &Location) -> Vec<i64> {
             month.has(month_now) && if needs_both { days == [true; 2] } else { days != [false; 2] }
         }
     };
-    // A job with fixed times runs for the minutes that the clock passes for the first time.
+    // A job with fixed times runs in the minutes that the clock shows for the first time.
     let mut reached = local_minute(location, START);
     let runs = (START + 1..END).filter(|utc| {
         let local = local_minute(location, *utc);
-        let mut passed = reached + 1..=local;
+        let is_new = local > reached;
         reached = reached.max(local);
-        if minute.is_star() || hour.is_star() { matches(local) } else { passed.any(matches) }
+        matches(local) && (is_new || minute.is_star() || hour.is_star())
     });
     runs.collect()
 }
@@ -184,6 +184,7 @@ proptest! {
         let spec = |day, from, to| Spec {
             times: Some(vec![parse_time_range(from, to).unwrap()]),
             weekdays: Some(vec![parse_weekday_range(day).unwrap()]),
+            months: Some(vec![parse_month_range("1:12").unwrap()]),
             location: Some(location.clone()),
             ..Spec::default()
         };

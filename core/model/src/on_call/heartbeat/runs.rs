@@ -96,6 +96,6 @@ impl<'a> RunRules<'a> {
 
     fn excusing(self) -> impl Iterator<Item = &'a MaintenanceWindow> {
         let matching = self.windows.matching(&self.heartbeat.alert_labels);
-        matching.map(|window| &**window).filter(|window| window.names_heartbeat())
+        matching.map(|window| &**window).filter(move |window| window.can_pause(self.intervals))
     }
 }

@@ -24,11 +24,14 @@ fn holiday() -> String {
 }
 
 #[test]
-fn only_a_whole_day_that_names_the_heartbeat_excuses_a_run() {
+fn only_a_whole_date_that_names_the_heartbeat_excuses_a_run() {
     for (matchers, during, page) in [
         ("heartbeat=job", "tuesday", NEXT_RUN_MISSED),
         ("heartbeat=job, team=db", "noon-to-noon", NEXT_RUN_MISSED),
-        ("heartbeat=job", "midweek", NEXT_RUN_MISSED + DAY),
+        ("heartbeat=job", "two-dates", NEXT_RUN_MISSED + DAY),
+        ("heartbeat=job", "january-tuesdays", NEXT_RUN_MISSED),
+        ("heartbeat=job", "midweek", WINDOW_OVER + DAY),
+        ("heartbeat=job", "date-and-weekday", WINDOW_OVER + DAY),
         ("heartbeat=job", "mornings", DAY + 12 * HOUR + 3),
         ("heartbeat=~job", "tuesday", WINDOW_OVER),
         ("team=db", "tuesday", WINDOW_OVER),
@@ -51,11 +54,11 @@ fn a_window_excuses_no_failure_no_earlier_run_and_no_timeout() {
 
 #[test]
 fn windows_that_would_excuse_a_whole_year_excuse_nothing() {
-    let both = ["midweek", "other-days"].map(|days| window("heartbeat=job", days)).join(", ");
+    let both = ["two-dates", "other-dates"].map(|days| window("heartbeat=job", days)).join(", ");
     let (always, without) = (&extensions(DAILY, &both), &extensions(DAILY, ""));
     assert_eq!(pages(1, always, &[(20 * HOUR, Reload(0, without))], DAY), [20 * HOUR]);
-    let weekly = &extensions("schedule: '0 9 * * Tuesday'", &window("heartbeat=job", "midweek"));
-    assert_eq!(pages(1, weekly, &[], WINDOW_OVER + DAY + 9), [WINDOW_OVER + DAY]);
+    let monthly = &extensions("schedule: '0 9 12 * *'", &window("heartbeat=job", "two-dates"));
+    assert_eq!(pages(1, monthly, &[], WINDOW_OVER + DAY + 9), [WINDOW_OVER + DAY]);
 }
 
 #[test]

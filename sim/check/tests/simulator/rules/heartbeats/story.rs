@@ -18,12 +18,15 @@ const MONDAY: Timestamp = Timestamp::from_parts(1_799_625_600, 0);
 const INTERVALS: &str = "time_intervals:
 - {name: tuesday, time_intervals: [{days_of_month: ['12'], months: [january]}]}
 - {name: midweek, time_intervals: [{weekdays: ['tuesday:wednesday']}]}
-- {name: other-days, time_intervals: [{weekdays: ['sunday:monday', 'thursday:saturday']}]}
+- {name: two-dates, time_intervals: [{days_of_month: ['12:13']}]}
+- {name: other-dates, time_intervals: [{days_of_month: ['1:11', '14:31']}]}
+- {name: date-and-weekday, time_intervals: [{days_of_month: ['12']}, {weekdays: [wednesday]}]}
+- {name: january-tuesdays, time_intervals: [{weekdays: [tuesday], months: [january]}]}
 - {name: mornings, time_intervals: [{times: [{start_time: '06:00', end_time: '12:00'}]}]}
 - name: noon-to-noon
   time_intervals:
-  - {weekdays: [monday], times: [{start_time: '12:00', end_time: '24:00'}]}
-  - {weekdays: [tuesday], times: [{start_time: '00:00', end_time: '12:00'}]}
+  - {days_of_month: ['11'], times: [{start_time: '12:00', end_time: '24:00'}]}
+  - {days_of_month: ['12'], times: [{start_time: '00:00', end_time: '12:00'}]}
 ";
 
 /// What happens to a member, given by its number.
