@@ -53,7 +53,9 @@ impl Incidents {
     /// Returns these incidents and a new one.
     #[must_use]
     pub fn and_another(self) -> Self {
-        Self { opened: self.opened.saturating_add(1), ..self }
+        // The next notification resolves one that is too many.
+        let resolved = self.resolved.max(self.opened.saturating_sub(NUMBERED_MAX));
+        Self { opened: self.opened.saturating_add(1), resolved, ..self }
     }
 
     /// Returns these incidents for the new name of a receiver that has opened them as `former`.

@@ -12,7 +12,7 @@ use core::time::Duration;
 
 use campana_base::{event::Event, id::AlertId, time::Timestamp};
 use campana_config::{Config, settings::Settings};
-use campana_integrations::NotificationAlert;
+use campana_integrations::{Incidents, NotificationAlert};
 use campana_labels::Labels;
 use campana_model::{
     alert::{
@@ -20,7 +20,7 @@ use campana_model::{
         firing::{Cause, End, Evidence},
     },
     inhibit::{Inhibitor, Scratch},
-    nflog::{Entry, Key, Notified, Pending, codec, hashes::sorted},
+    nflog::{Entry, Key, Notified, Pending, codec, hashes::sorted, notified::next},
     on_call::{
         OnCallStore,
         heartbeat::{ALERT_NAME, NAME_LABEL, Sign},
@@ -33,6 +33,9 @@ use super::{Abandoned, OldPage};
 
 /// The age of campana's last state from which an alert needs an entry of Alertmanager to be kept.
 const STATE_AGE_MAX: Duration = Duration::from_secs(3600);
+
+/// For how long the incidents of forgotten alerts are remembered, unless their group fires again.
+const OPEN_INCIDENTS_LIFE: Duration = Duration::from_hours(365 * 24);
 
 /// Why the page of a forgotten alert is abandoned.
 const MAY_HAVE_ENDED: &str = "it may have ended while Alertmanager ran";
@@ -104,7 +107,11 @@ pub fn forget_alerts(
                 let fate = rule.fate(copy.hash, &copy.alert.labels);
                 (key, Vec::from_iter((fate == Fate::Unknown).then_some(copy)), fate == Fate::Kept)
             }
-            None => (key.clone(), remove_pages(record, &forgotten, now, retention), true),
+            None => {
+                let lost = remove_pages(record, &forgotten, now, retention);
+                leave_incidents(record, &forgotten, (migration.left_at, now), retention);
+                (key.clone(), lost, true)
+            }
         };
         if !lost.is_empty() {
             abandoned.push(Abandoned { key, alerts: lost.into(), reason: MAY_HAVE_ENDED });
@@ -131,14 +138,11 @@ pub fn forget_alerts(
 
 impl Rule<'_> {
     fn fate(&self, hash: u64, labels: &Labels) -> Fate {
-        let SecondMigration { left_at, is_overlap, firing, resolved, omitted } = self.migration;
-        // An entry also omits an alert that was silenced there, or never posted again. That is too
-        // little evidence to end a page without a report.
-        let is_omitted =
-            !is_overlap && omitted.contains(&hash) && !self.undelivered.contains(&hash);
+        // That an entry omits an alert is no evidence: Alertmanager may never have had it.
+        let SecondMigration { left_at, is_overlap, firing, resolved } = self.migration;
         if firing.contains(&hash) {
             Fate::Kept
-        } else if resolved.contains(&hash) || is_omitted {
+        } else if resolved.contains(&hash) {
             Fate::Ended
         } else if *is_overlap
             || self.now.since(*left_at) < STATE_AGE_MAX.min(self.resolution_life(labels))
@@ -241,4 +245,27 @@ fn remove_pages(
             .then(|| NotificationAlert::new(alert.clone(), alert.labels.fingerprint(), hash, now))
     });
     abandoned.collect()
+}
+
+/// Keeps a record whose steps have opened incidents for nothing but forgotten alerts. Alertmanager
+/// has not resolved those, so the group's next page needs another one. Its resolution closes all.
+fn leave_incidents(
+    record: &mut Entry,
+    forgotten: &BTreeMap<u64, (Alert, Fate)>,
+    (left_at, now): (Timestamp, Timestamp),
+    retention: Duration,
+) {
+    let Some(incidents) = Incidents::read(&record.receiver_data) else { return };
+    let (Some(entry), pending) = codec::decode_stored(record.clone(), false) else { return };
+    // Alertmanager passes the data on, and resolves only the incident with the group's own key.
+    let is_partly_resolved = entry.timestamp > left_at && incidents.has_numbered();
+    let resolved = entry.resolved.iter().copied().filter(|_| is_partly_resolved);
+    let open = sorted(entry.open().chain(resolved).collect());
+    if open.is_empty() || !open.iter().all(|hash| forgotten.contains_key(hash)) {
+        return;
+    }
+    let mut entry = entry.with_unconfirmed(next(entry.timestamp), &open);
+    entry.expires_at = now + OPEN_INCIDENTS_LIFE;
+    incidents.and_another().write(&mut entry.data);
+    *record = codec::encode_stored(Some(&entry), pending.as_ref(), retention);
 }

@@ -59,8 +59,6 @@ pub struct SecondMigration {
     pub firing: BTreeSet<u64>,
     /// The alerts that an entry lists as resolved.
     pub resolved: BTreeSet<u64>,
-    /// The alerts that an entry no longer lists, although campana's did so as firing.
-    pub omitted: BTreeSet<u64>,
 }
 
 /// The result of an update of Alertmanager's files: the records in them that the server lacks.
@@ -216,9 +214,6 @@ impl Recovery {
             migration.firing.extend(&*entry.firing);
             migration.resolved.extend(&*entry.resolved);
             if let Some(own) = all.remove(&key) {
-                migration
-                    .omitted
-                    .extend(own.firing.iter().filter(|hash| !has(&entry.firing, **hash)));
                 entry = continue_record(own, entry, retention);
             }
             all.insert(key, entry);

@@ -14,6 +14,8 @@ campana_tests::on_both! {
     an_overlap_before_a_crash_is_no_second_migration: "needs Alertmanager",
     a_rollback_of_seconds_after_a_crash_revives_nothing: "needs Alertmanager",
     a_job_counts_from_the_last_of_two_rollbacks: "needs Alertmanager",
+    a_short_rollback_keeps_an_alert_that_alertmanager_has_omitted: "needs Alertmanager",
+    the_step_after_a_long_rollback_opens_an_incident_and_closes_the_old_one: "needs Alertmanager",
     a_failed_update_of_the_silences_is_repeated,
     an_export_does_not_hide_a_rollback: "needs Alertmanager",
     a_downtime_of_days_with_an_export_is_no_second_migration,
@@ -306,4 +308,59 @@ fn the_last_silences_of_an_overlapping_alertmanager_are_kept(executable: &Path) 
     assert_eq!(server.stop(), Ok(0));
     assert_eq!(active_ids(&start_alertmanager(directory.path())), expected);
     assert_eq!(active_ids(&launcher.start()), expected);
+}
+
+/// Lets campana notify `Script` and its step at an incident system some seconds ago, and then
+/// Alertmanager another alert of the same group. Returns the second campana and that system.
+fn after_a_step(executable: &Path, ago: i64, directory: &TempDir, hook: &Sink) -> (Program, Sink) {
+    let system = Sink::open().expect("a free port");
+    let config = json!({
+        "route": {"receiver": "hook", "group_wait": "20ms", "group_interval": "1s"},
+        "receivers": [
+            {"name": "hook", "webhook_configs": [{"url": hook.url()}]},
+            {"name": "lead", "pagerduty_configs": [{"url": system.url(), "routing_key": "key"}]},
+        ],
+    });
+    let steps = "escalations: [{receiver: hook, steps: [{after: 1s, receiver: lead}]}]";
+    fs::write(directory.path().join("more.yml"), steps).expect("writable");
+    let campana = Launcher::new(executable, directory).config(&config.to_string());
+    let campana = campana.flags(["--dispatch.warm-up=0s", "--config.extensions-file=more.yml"]);
+    let shim = Shim::new().expect("a directory");
+    shim.step_clock(-ago);
+    let mut server = shim.apply(campana.clone(), directory.path()).start();
+    post_firing(&server, "Script");
+    wait_count(&system, 1);
+    assert_eq!(server.stop(), Ok(0));
+
+    let mut server = Launcher::new(&tool("alertmanager"), directory).start();
+    post(&server, "/-/reload", b"");
+    post_firing(&server, "Other");
+    wait("Alertmanager notifies", || notified(hook, "Other") == 1);
+    thread::sleep(Duration::from_millis(300));
+    assert_eq!(server.stop(), Ok(0));
+    (campana.start(), system)
+}
+
+fn a_short_rollback_keeps_an_alert_that_alertmanager_has_omitted(executable: &Path) {
+    let (directory, hook) = (campana_tests::tempdir(), Sink::open().expect("a free port"));
+    let (server, _system) = after_a_step(executable, 0, &directory, &hook);
+    assert_eq!(alert_names(&server), ["Script"]);
+}
+
+fn the_step_after_a_long_rollback_opens_an_incident_and_closes_the_old_one(executable: &Path) {
+    for name in ["Script", "New"] {
+        let (directory, hook) = (campana_tests::tempdir(), Sink::open().expect("a free port"));
+        let (server, system) = after_a_step(executable, 3 * DAYS, &directory, &hook);
+        let keys = |action: &str| {
+            let bodies = system.received().into_iter();
+            let events =
+                bodies.map(|sent| serde_json::from_slice::<Value>(&sent.body).expect("JSON"));
+            let own = events.filter(|event| event["event_action"] == action);
+            BTreeSet::from_iter(own.map(|event| event["dedup_key"].to_string()))
+        };
+        post_firing(&server, name);
+        wait("the step opens another incident", || keys("trigger").len() == 2);
+        post_until(&server, name, SystemTime::now());
+        wait("both incidents are resolved", || keys("resolve").is_superset(&keys("trigger")));
+    }
 }
