@@ -2,7 +2,7 @@
 //!
 //! Such a service pages only when an incident opens. A step therefore opens one of its own if the
 //! current incident has its alert already, or if another receiver of the group uses the same key.
-//! So does a single post that is posted again while the incident of its last firing is kept open.
+//! So does a new alert or firing while only single posts keep the incident open.
 
 use campana_integrations::{Incidents, Job, NotificationAlert};
 use campana_model::{
@@ -30,7 +30,11 @@ pub(crate) fn after(
         .and_then(|entry| Incidents::read(&entry.data))
         .filter(|incidents| incidents.has_numbered() || !draft.has_new_destination);
     let mut due = plan.notification.alerts.iter().filter(|copy| has(&draft.pending, copy.hash));
-    if entry.is_some_and(|entry| due.any(|copy| is_reposted(cx, entry, copy))) {
+    let needs_own_incident = |entry: &Notified| {
+        let is_lingering = is_kept_open_by_single_posts(cx, plan, entry);
+        due.any(|copy| (is_lingering && !entry.fires(copy.hash)) || is_reposted(cx, entry, copy))
+    };
+    if entry.is_some_and(needs_own_incident) {
         return Some(stored.unwrap_or(Incidents::GROUP_KEY).and_another());
     }
     let has_incident = |entry: &&Notified| {
@@ -51,6 +55,16 @@ pub(crate) fn after(
     } else {
         stored
     }
+}
+
+/// Returns whether an incident has alerts that fire, and all are single posts after their last step.
+fn is_kept_open_by_single_posts(cx: &Context<'_>, plan: &Plan, entry: &Notified) -> bool {
+    let alerts = plan.notification.alerts.iter();
+    let mut firing = alerts.filter(|copy| !copy.resolved && entry.fires(copy.hash)).peekable();
+    firing.peek().is_some()
+        && firing.all(|copy| {
+            cx.state.find(copy).is_some_and(|id| cx.state.alert(id).watch == Watch::Lingering)
+        })
 }
 
 /// Returns whether a single post has begun a new firing while `entry` has the earlier one. After a

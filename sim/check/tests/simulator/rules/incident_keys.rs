@@ -164,3 +164,22 @@ fn the_incident_of_a_step_is_resolved_after_its_receiver_was_renamed() {
         }
     }
 }
+
+#[test]
+fn a_new_alert_and_its_step_do_not_join_incidents_that_only_single_posts_keep_open() {
+    let steps = "steps: [{after: 10m, receiver: urgent}]";
+    for (is_single, expected) in [(true, "+0+1+2+3+2"), (false, "+0+1+0+1+0")] {
+        for system in SYSTEMS {
+            let mut test = Test::new(1, &escalating(system, "a", steps), &[]);
+            if is_single {
+                test.post_untimed(0.0, &[0], "A/a");
+            } else {
+                test.post_at(0.0, "A/a", 0.0, DAY);
+            }
+            test.post_at(1000.0, "A/b", 1000.0, DAY);
+            test.post_at(1700.0, "A/c", 1700.0, DAY);
+            test.until(1800.0);
+            assert_eq!(events(&test).concat(), expected, "{system}");
+        }
+    }
+}
