@@ -100,6 +100,7 @@ use campana_client::redactor::Redactor;
 use campana_integrations::Integration;
 use campana_labels::{Labels, Mode};
 use campana_model::{
+    digest_key::{PERSON_ON_CALL, digest_key, schedules_digest_key},
     inhibit,
     interval::Intervals,
     nflog,
@@ -371,6 +372,18 @@ impl Receiver {
     /// Returns the notification log keys of all its integrations for a group.
     pub fn log_keys(&self, group_key: Arc<str>) -> impl Iterator<Item = nflog::Key> {
         self.integrations.iter().map(move |it| it.log_key(&group_key, &self.name))
+    }
+
+    /// Returns the group key of the digest that its fallback receiver gets, if it has one, and the
+    /// name by which that digest calls it.
+    #[doc(hidden)]
+    pub fn digest(&self) -> Option<(Arc<str>, &str)> {
+        Some(match self.on_failure.as_ref()? {
+            OnFailure { is_default: true, receiver, .. } => {
+                (schedules_digest_key(receiver).into(), PERSON_ON_CALL)
+            }
+            OnFailure { is_default: false, .. } => (digest_key(&self.name).into(), &self.name),
+        })
     }
 }
 

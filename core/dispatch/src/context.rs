@@ -120,6 +120,12 @@ impl Context<'_> {
         self.state.config.recipients_behind(from, self.now()).any(|found| **found.name == *to)
     }
 
+    /// As [`leads_to`](Self::leads_to), for any of some ascending receivers.
+    pub(super) fn leads_to_any(&self, from: &Arc<str>, to: &[Arc<str>]) -> bool {
+        let mut behind = self.state.config.recipients_behind(from, self.now());
+        behind.any(|found| to.binary_search(found.name).is_ok())
+    }
+
     /// Returns whether a group must leave a receiver's pages alone, because they are a twin's.
     #[inline]
     pub fn is_left_to_twin(&self, id: GroupId, receiver: &Arc<str>) -> bool {

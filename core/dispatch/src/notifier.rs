@@ -404,9 +404,9 @@ impl Notifier {
         self.fallbacks.has_alert(hash)
     }
 
-    /// Returns the receiver that the digest of a key replaces, if that is still configured.
+    /// Returns the name of what the digest of a key replaces, if that is still configured.
     pub fn replaced_receiver(&self, key: &Key) -> Option<&Arc<str>> {
-        self.fallbacks.replaced_receiver(key)
+        self.fallbacks.failed_name(key)
     }
 
     #[inline]

@@ -140,11 +140,6 @@ impl OnCall {
         earliest_of([self.escalator.deadline(), self.heartbeats.deadline(now), expiry, pages])
     }
 
-    /// Removes the state that no longer has an effect.
-    pub fn sweep(&mut self, now: Timestamp) {
-        self.escalator.sweep(now);
-    }
-
     /// Records whether this member has the state of its peers. Its overdue steps wait for that.
     #[inline]
     pub fn set_synced(
@@ -186,7 +181,15 @@ impl OnCall {
                 let heartbeat = Id::Heartbeat(name.clone(), *hash);
                 self.heartbeats.on_peer_expectation(state, &heartbeat, &record);
             }
-            Id::Sender(name, _) => self.heartbeats.on_peer_sender(state, name),
+            Id::Sender(name, _) => {
+                let cleared = match (records.get(id).map(|own| &own.content), &record.content) {
+                    (Some(Content::Sender(Some(failed))), Content::SenderCleared) => {
+                        records.is_later(now.wall, id, &record).then_some(&failed.sender)
+                    }
+                    _ => None,
+                };
+                self.heartbeats.on_peer_sender(state, name, cleared);
+            }
             _ => {}
         }
         records.merge(now.wall, id, record, &state.downtime.period())
@@ -312,9 +315,13 @@ impl OnCall {
     }
 
     /// Checks the steps of an alert that fires again. If the last evaluation of its group found the
-    /// alert resolved, no timer is set for them.
-    pub fn on_refired(&mut self, state: &mut StateRef<'_>, id: AlertId) {
+    /// alert resolved, no timer is set for them. The same holds for the steps of its copies.
+    pub fn on_refired(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
         self.escalator.check_groups(state, id);
+        for page in records.hand_pages().with_copy_of(state.alert(id).nflog_hash) {
+            let hashes = Vec::from_iter(page.open_alerts().map(|copy| copy.hash));
+            self.escalator.recheck_alerts(state.now.instant, &hashes);
+        }
     }
 
     /// Checks the steps of a new alert whose count is running, as it is after a lost disk.

@@ -292,6 +292,26 @@ impl StateRef<'_> {
         closing: Vec<AlertId>,
     ) -> Flush<'r> {
         let mut flush = Flush::new(route, tick, self.now.wall, alerts, closing);
+        let mut scratch = core::mem::take(self.scratch);
+        self.run_stages(&mut flush, &mut scratch);
+        *self.scratch = scratch;
+        flush
+    }
+
+    /// Returns whether an alert is muted now on all of its routes.
+    #[cold]
+    pub(super) fn is_muted_everywhere(&self, id: AlertId) -> bool {
+        let now = self.now.wall;
+        self.alert(id).routes.iter().all(|route| {
+            let route = self.config.tree.route(*route);
+            let mut flush = Flush::new(route, now, now, Vec::from([id]), Vec::new());
+            self.run_stages(&mut flush, &mut pipeline::Scratch::default());
+            flush.alerts.is_empty()
+        })
+    }
+
+    #[inline]
+    fn run_stages(&self, flush: &mut Flush<'_>, scratch: &mut pipeline::Scratch) {
         let inhibitor = self.inhibitor.index();
         let silences = self.silences.table();
         let sources = Sources {
@@ -301,8 +321,7 @@ impl StateRef<'_> {
             silences: &silences,
             warm_up_ends: self.downtime.inhibits_until(self.now),
         };
-        pipeline::run(&mut flush, sources, self.scratch);
-        flush
+        pipeline::run(flush, sources, scratch);
     }
 
     /// Stores which alerts are muted, for readers and for the extra flush after a mute has ended.

@@ -15,6 +15,9 @@ pub fn old_summary_key(id: u64) -> String {
     format!("{{}}/old_pages:{{id=\"{id:016x}\"}}")
 }
 
+/// Stands for the failed receivers in the digest of a schedule's fallback, which has them all.
+pub const PERSON_ON_CALL: &str = "the person on call";
+
 /// Returns the group labels of the digest for a failed receiver.
 pub fn digest_labels(failed: &str) -> Labels {
     Labels::from_pairs([("undelivered", format!("{failed} was not reached"))])
@@ -25,9 +28,18 @@ pub fn digest_key(failed: &str) -> String {
     format!("{DIGEST_PREFIX}{}", digest_labels(failed))
 }
 
+/// Returns the group key of the digest that all schedules with this fallback share.
+pub fn schedules_digest_key(fallback: &str) -> String {
+    let labels = digest_labels(PERSON_ON_CALL);
+    format!("{DIGEST_PREFIX}{}", Labels::from_pairs(labels.iter().chain([("fallback", fallback)])))
+}
+
 /// Returns the failed receiver of a digest's group key, with special characters still escaped.
 pub fn failed_receiver(group_key: &str) -> Option<&str> {
     let labels = group_key.strip_prefix(DIGEST_PREFIX)?;
+    if labels.starts_with("{fallback=") {
+        return Some(PERSON_ON_CALL);
+    }
     labels.strip_circumfix("{undelivered=\"", " was not reached\"}")
 }
 

@@ -26,10 +26,10 @@ impl View {
             || self.routes(id, entry).iter().copied().all(is_muted)
     }
 
-    /// Returns whether an alert can page again by itself. An answered page by hand cannot, nor can
-    /// a single post after its last step.
+    /// Returns whether an alert can page again by itself. A single post cannot after its last step,
+    /// nor can a page by hand that ends with its acknowledgement.
     pub(crate) fn may_page_again(&self, entry: &Entry, now: Timestamp) -> bool {
-        entry.watch != Watch::Lingering && !self.records.is_answered_page(entry.nflog_hash, now)
+        entry.watch != Watch::Lingering && !self.records.is_answered_for_good(entry.nflog_hash, now)
     }
 
     /// Returns the receivers that a manual escalation of a firing alert would notify, given its

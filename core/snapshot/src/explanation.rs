@@ -170,6 +170,7 @@ impl View {
             let mut members = group.members.iter().filter_map(|id| self.alerts.get(id.0));
             members.any(|member| {
                 self.may_page_again(member, self.at.wall)
+                    && !self.hand_pages().is_timed(member.nflog_hash)
                     && self.acknowledgements().active(member.nflog_hash, *at).is_none()
             })
         };

@@ -49,7 +49,6 @@ impl Engine {
     /// Removes the state that refers to deliveries, silences and peers that are gone.
     pub(super) fn sweep_components(&mut self, now: Now) {
         self.dispatcher.sweep(&self.state);
-        self.on_call.sweep(now.wall);
         let Parts { cx, notifier, .. } = self.parts(now);
         notifier.sweep(&cx);
         cx.log.sweep_reached();

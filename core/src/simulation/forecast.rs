@@ -16,7 +16,6 @@ use campana_model::{
     decision_log::IntegrationId,
     group::Group,
     nflog::KeyKind,
-    on_call::hand_page::{Answer, UNANSWERED_MAX},
     page_label::is_page,
     silence::{self, Draft},
 };
@@ -175,10 +174,8 @@ fn groups_of<'a>(view: &'a View, ids: &BTreeSet<AlertId>) -> impl Iterator<Item 
 /// Returns when the alert with this hash resolves by itself, if it belongs to a page by hand.
 fn page_end(view: &View, hash: u64) -> Option<Timestamp> {
     let page = view.hand_pages().of_alert(hash)?;
-    Some(match view.records.answer(page, hash, view.at.wall) {
-        Answer::AnsweredUntil(at) => at,
-        Answer::UnansweredSince(at) => at + UNANSWERED_MAX,
-    })
+    let (at, _) = view.records.timed_end(page, page.alert(hash)?, view.at.wall)?;
+    Some(at)
 }
 
 impl Outcome {

@@ -383,7 +383,7 @@ impl Notifier {
         match group {
             Some(group) if cx.has_group(group, key) => Duties::of_group(cx, group, plan),
             _ => {
-                let replaced = self.fallbacks.replaced_receiver(key);
+                let replaced = self.fallbacks.replaced_receivers(key);
                 Duties::of_digest(cx, plan, replaced, self.fallbacks.is_off_duty(cx, key))
             }
         }
@@ -455,7 +455,7 @@ impl Notifier {
         let moved = core::mem::take(&mut draft.pending);
         // The fallbacks of that person need not get them either.
         let mut digests = self.fallbacks.used_keys(cx);
-        digests.retain(|digest| cx.leads_to(&plan.log_key.receiver, digest.replaced));
+        digests.retain(|digest| cx.leads_to_any(&plan.log_key.receiver, digest.replaced));
         for key in Vec::from_iter(digests.into_iter().map(|digest| digest.key)) {
             self.withdraw_pages(cx, key, &moved);
         }

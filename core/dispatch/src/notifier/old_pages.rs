@@ -326,8 +326,8 @@ impl Notifier {
             return Fate::Ended;
         }
 
-        // 4. It is muted.
-        if old_pages::is_muted(cx, &page.copy.alert.labels) {
+        // 4. It is muted, or would wake the fallback of a schedule for nothing.
+        if old_pages::is_muted(cx, &page.copy.alert.labels) || self.fallbacks.declines(cx, page) {
             return Fate::Ended;
         }
         if is_too_old {

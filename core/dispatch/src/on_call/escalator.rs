@@ -35,8 +35,8 @@ use super::{
         end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, update_count,
         was_stopped_late,
     },
-    replacements::Replacements,
-    time_intervals,
+    hand_pages::copies,
+    replacements, time_intervals,
     unattended::share_in_group,
 };
 use crate::{
@@ -57,7 +57,6 @@ pub(super) struct Escalator {
     /// When groups are to be checked, because steps may have moved.
     recheck_at: Option<Instant>,
     rechecked: Rechecked,
-    replacements: Replacements,
 }
 
 /// The groups whose steps may have moved.
@@ -116,11 +115,6 @@ impl Escalator {
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let at = earliest(self.timers.next_at(), self.recheck_at)?;
         Some(Deadline { at, reason: Reason::Group })
-    }
-
-    /// Forgets the timers that no replacement can take over any more.
-    pub(super) fn sweep(&mut self, now: Timestamp) {
-        self.replacements.sweep(now);
     }
 
     /// Checks all groups at the next timeout.
@@ -197,7 +191,7 @@ impl Escalator {
         let extensions = config.extensions();
         let is_on_call = extensions.schedules.target(source).is_some();
         let evaluation = Evaluation { config, group: id, group_key, flush, occasion, is_on_call };
-        for hash in evaluation.update_counts(cx, &mut self.replacements) {
+        for hash in evaluation.update_counts(cx) {
             self.recheck_soon(cx.state.now.instant, hash);
         }
 
@@ -298,7 +292,7 @@ impl Escalator {
 impl Evaluation<'_> {
     /// Starts, stops and shares the counts of the group's firing alerts. Returns the alerts whose
     /// count has passed to another route.
-    fn update_counts(&self, cx: &mut Context<'_>, replacements: &mut Replacements) -> Vec<u64> {
+    fn update_counts(&self, cx: &mut Context<'_>) -> Vec<u64> {
         let passed = time_intervals::pass_on_counts(cx, self.group, self.flush.route);
         let state = &cx.state;
         let now = state.now.wall;
@@ -318,7 +312,8 @@ impl Evaluation<'_> {
             if alert.alert.is_resolved(now) || !has_steps() {
                 continue;
             }
-            let is_muted = self.flush.alerts.binary_search(&member).is_err();
+            let is_muted = self.flush.alerts.binary_search(&member).is_err()
+                || copies::is_muted(cx, alert.nflog_hash);
             end_if_resolved(now, cx.records, source, alert, &entries);
             let mut start = self.count_start(cx, alert, flushed_at);
             // The peers would adopt the count of a firing that is over, and the next firing would
@@ -334,7 +329,7 @@ impl Evaluation<'_> {
         if self.occasion == Occasion::Flush
             && (has_list || escalations.iter().any(|escalation| escalation.per != Per::Alert))
         {
-            replacements.pass_on(state, cx.records, self.flush, self.group_key);
+            replacements::pass_on(state, cx.records, self.flush);
         }
         if escalations.iter().any(|escalation| escalation.per == Per::Group) {
             share_in_group(state, cx.records, self.flush);

@@ -1,7 +1,7 @@
 //! Creates and resolves [pages by hand](campana_model::on_call::hand_page). The monitor raises and
 //! resolves their alerts, as that of heartbeats does.
 
-pub(super) mod copies;
+pub(crate) mod copies;
 mod destination;
 pub(super) mod monitor;
 pub mod responders;
@@ -221,7 +221,7 @@ pub fn passed_over(cx: &Context<'_>, draft: &AcknowledgementDraft) -> Vec<Arc<st
         stored(&cx.state, alert).is_some_and(|entry| {
             draft.fits(entry, now)
                 && !draft.selects(entry, now)
-                && !cx.records.is_answered_page(alert.hash, now)
+                && !cx.records.is_answered(alert.hash, now)
         })
     };
     let pages = cx.records.hand_pages().iter();

@@ -412,7 +412,7 @@ impl HeartbeatMonitor {
             // Somebody has seen the failure.
             self.unflushed.remove(&failure.alert_labels);
             if matches!(failure.id, Id::Sender(..)) {
-                senders::write_success(records, state.now.wall, failure.id.clone());
+                senders::write_cleared(records, state.now.wall, failure.id.clone());
             }
         }
         self.on_sender_report(state, records, first, posts);
@@ -461,9 +461,19 @@ impl HeartbeatMonitor {
         self.check(state, records, index, has_failed, posts);
     }
 
-    /// Notes that a peer's record of a heartbeat's sender is about to be stored.
-    pub(super) fn on_peer_sender(&mut self, state: &StateRef<'_>, name: &str) {
-        let Some(first) = state.config.extensions().heartbeats.first_of(name) else { return };
+    /// Notes that a peer's record of a heartbeat's sender is about to be stored. It may say that
+    /// somebody has `cleared` the failure of the sender with these labels.
+    pub(super) fn on_peer_sender(
+        &mut self,
+        state: &StateRef<'_>,
+        name: &str,
+        cleared: Option<&Labels>,
+    ) {
+        let heartbeats = &state.config.extensions().heartbeats;
+        let Some(first) = heartbeats.first_of(name) else { return };
+        if let Some(sender) = cleared {
+            self.unflushed.remove(&heartbeats.as_slice()[first].sender_alert_labels(sender));
+        }
         if let Some(schedule) = self.schedules.get_mut(first) {
             schedule.senders_at = Some(state.now.instant);
             self.timers.set(first, state.now.instant);
@@ -494,6 +504,10 @@ impl HeartbeatMonitor {
             // If the merged state is not the peer's, no record has all of it for the next start.
             schedule.is_unwritten |= last != theirs.at_most(now.wall);
             schedule.write_at = now.instant;
+        }
+        // Only a request that clears a failure ends it without a beat.
+        if old.is_failure() && !last.is_failure() && last.beat() <= old.beat() {
+            self.unflushed.remove(&self.statuses[index].heartbeat.alert_labels);
         }
         if last != old {
             if last.is_failure() || old.is_failure() {

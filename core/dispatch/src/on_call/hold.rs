@@ -6,7 +6,10 @@ use core::time::Duration;
 
 use campana_base::{id::AlertId, time::Timestamp};
 use campana_model::{
-    alert::{Entry, firing::Cause},
+    alert::{
+        Entry,
+        firing::{Cause, SAME_POST_WITHIN},
+    },
     on_call::{
         DueStep,
         escalation::{Count, ListEntry},
@@ -18,15 +21,12 @@ use super::{contact_lists::has_begun, counts::has_ended_at_peer};
 use crate::{
     context::Context,
     notification_log::group_key,
-    state::single_posts::{CHECK_LEAD, Check, SAME_POST_WITHIN, SinglePost, Stage},
+    state::single_posts::{CHECK_LEAD, Check, SinglePost, Stage},
 };
 
 /// How long an alert keeps firing after its last step. Its resolution closes the incident that the
 /// step has opened, and the person needs time to see that.
 const LINGER_TIME: Duration = Duration::from_secs(3600);
-
-/// How long an alert is held only so that its copies stay.
-const SHORTEST_HOLD: Duration = Duration::from_millis(100);
 
 /// How often an alert checks whether this member has the state of its peers, and may send steps.
 const READINESS_RECHECK: Duration = Duration::from_secs(1);
@@ -68,7 +68,7 @@ pub fn next_check(
     }
 
     if cx.records.acknowledgements().covers(entry.nflog_hash, now) {
-        return after_reaction(cx, entry);
+        return None;
     }
     let count_on =
         |route: &Route| cx.records.count(&route.receiver, entry.nflog_hash).unwrap_or_default();
@@ -82,10 +82,6 @@ pub fn next_check(
     routes
         .retain(|route| !cx.state.mute(route, now, Vec::from([id]), Vec::new()).alerts.is_empty());
     let entry = cx.state.alert(id);
-    if routes.is_empty() {
-        return after_reaction(cx, entry);
-    }
-
     let last_step = routes.iter().filter_map(|route| last_step(cx, route, entry, stage)).max()?;
     // The count has begun again after the last step, and would send all steps a second time.
     if stage == Stage::Lingering && now < last_step && interruption == Some(Interruption::Stopped) {
@@ -97,7 +93,8 @@ pub fn next_check(
     let downtime = cx.state.downtime.period();
     // A step that fell due during a downtime is sent after it.
     let sent_at = if last_step < downtime.start { last_step } else { last_step.max(downtime.end) };
-    let (own_end, lingers_until) = (own_end(cx, entry), sent_at + LINGER_TIME);
+    let own_end = entry.alert.updated_at + config.resolve_timeout;
+    let lingers_until = sent_at + LINGER_TIME;
     let (at, stage) = if now < last_step {
         (last_step, Stage::Held)
     } else if !may_send_steps && stage != Stage::Lingering && last_step >= downtime.start {
@@ -128,22 +125,6 @@ fn interruption(count: Count, post: &SinglePost) -> Option<Interruption> {
         Some(_) => Some(Interruption::Stopped),
         None => is_later(count.not_before).then_some(Interruption::Stopped),
     }
-}
-
-/// Returns the last check of a single post that somebody has reacted to, if it needs one.
-///
-/// Whoever pages for help usually acknowledges before the hold has begun. A copy outlasts only the
-/// end of a hold, so the alert is held for a moment. Its expiry would cancel the call for help.
-fn after_reaction(cx: &Context<'_>, entry: &Entry) -> Option<Check> {
-    let own_end = own_end(cx, entry);
-    let has_copy = || !cx.records.hand_pages().with_copy_of(entry.nflog_hash).is_empty();
-    let last = Check { at: own_end + SHORTEST_HOLD, stage: Stage::Held };
-    (cx.state.now.wall <= own_end && has_copy()).then_some(last)
-}
-
-/// Returns when the last post of an alert would expire without a hold.
-fn own_end(cx: &Context<'_>, entry: &Entry) -> Timestamp {
-    entry.alert.updated_at + cx.state.config.resolve_timeout
 }
 
 /// Returns whether an escalation or a contact list follows the first notification on a route.

@@ -17,12 +17,9 @@ use campana_base::{
     id::{AlertId, GroupId},
     time::Timestamp,
 };
-use campana_model::alert::{Entry, Watch};
+use campana_model::alert::{Entry, Watch, firing::SAME_POST_WITHIN};
 
 use super::{NewStart, State};
-
-/// Posts within this time count as one: a sender retries, or posts to each member in turn.
-pub const SAME_POST_WITHIN: Duration = Duration::from_secs(10);
 
 /// How far the end of an alert stays ahead of its next check, so that neither a reader nor a
 /// restart finds it expired.

@@ -21,6 +21,9 @@ use super::{Alert, Change, Entry, PostedRef, Watch};
 /// How far apart the times can be at which members record the same post.
 pub const POST_SPREAD: Duration = Duration::from_secs(2);
 
+/// Posts within this time count as one: a sender retries, or posts to each member in turn.
+pub const SAME_POST_WITHIN: Duration = Duration::from_secs(10);
+
 /// How long a routine resend may stay unwritten, so that a quiet server syncs once a minute.
 pub const RESEND_WRITE_DELAY: Duration = Duration::from_secs(60);
 

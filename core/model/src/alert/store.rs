@@ -145,6 +145,14 @@ impl Entry {
             && (!self.is_stale(now) || now < warm_up_ends)
     }
 
+    /// Returns whether the alert was posted once and without an end, whether it is held or not.
+    pub fn is_single_post(&self) -> bool {
+        // A restart forgets the time of the first post.
+        let first = if self.restored.is_unconfirmed { self.start() } else { self.first_posted_at };
+        matches!(self.watch, Watch::SinglePost | Watch::Lingering)
+            || (self.alert.timeout && self.alert.updated_at <= first + firing::SAME_POST_WITHIN)
+    }
+
     /// Returns whether the alert was posted without an end, and its end was moved afterwards.
     pub fn was_held(&self, resolve_timeout: Duration) -> bool {
         self.alert.timeout && self.alert.ends_at.at > self.alert.updated_at + resolve_timeout

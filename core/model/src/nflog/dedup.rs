@@ -43,6 +43,8 @@ pub enum SkipReason {
     EmptySummary,
     /// A notice is out of date, or a peer has sent it.
     ObsoleteNotice,
+    /// It is a page by hand, and no alert shows that it still matters.
+    PageNotRepeated,
 }
 
 impl fmt::Display for SkipReason {
@@ -64,6 +66,7 @@ impl fmt::Display for SkipReason {
             Self::WarmUp => "the warm-up is not over",
             Self::EmptySummary => "no notification is left for the summary",
             Self::ObsoleteNotice => "the notice is no longer needed",
+            Self::PageNotRepeated => "this page by hand is not repeated",
         })
     }
 }

@@ -6,6 +6,7 @@
 
 mod by_hand;
 mod lists;
+mod round;
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{
@@ -16,8 +17,11 @@ use core::{
 
 use campana_base::time::Timestamp;
 
-use self::lists::Run;
-pub use self::lists::{LateList, ListEntry};
+use self::lists::{Continued, Run};
+pub use self::{
+    lists::{LateList, ListEntry},
+    round::RoundStep,
+};
 use super::{
     Duty, Escalation, OnCallStore, Per, Roster, Schedules, StepTable, settings::EscalationStep,
 };
@@ -236,6 +240,8 @@ pub struct DueStep {
     /// Set if it is a later entry of a contact list. `since`, `after` and the position are then
     /// those of the step that has started the list.
     pub entry: Option<Arc<ListEntry>>,
+    /// Set if a handoff has given it to a person whose list was running in another role.
+    continued: Option<Continued>,
 }
 
 impl DueStep {
@@ -249,6 +255,7 @@ impl DueStep {
             position: after,
             is_repeat: false,
             entry: None,
+            continued: None,
         }
     }
 
@@ -285,7 +292,10 @@ impl Recipient<'_> {
             return (!step.is_first()).then_some(step.due_at);
         }
         let (_, since) = self.duties.iter().find(|(on_call, _)| **on_call == step.receiver)?;
-        Some(step.due_at).max(*since)
+        match step.continued {
+            Some(list) if *since <= Some(list.handoff_at) => Some(list.start),
+            _ => Some(step.due_at).max(*since),
+        }
     }
 }
 
@@ -330,12 +340,12 @@ impl<'a> Schedule<'a> {
         let count = (is_on_call || all.peek().is_some()).then(|| self.records.count(source, hash));
         let mut steps = Vec::new();
         let Some(count @ Count { since: Some(since), .. }) = count.flatten() else { return steps };
-        if self.records.is_answered_page(hash, self.now) {
+        if self.records.is_answered_for_good(hash, self.now) {
             return steps;
         }
         let (own, manual) = (self.start(hash, since), self.records.manual_escalations());
         let lead = manual.lead(hash, count, own..=Timestamp::MAX);
-        let mut entries = Vec::new();
+        let mut runs = Vec::new();
         for escalation in all {
             let earlier = steps.len();
             let (since, origin) = count.start_and_origin(escalation, own, lead);
@@ -350,8 +360,7 @@ impl<'a> Schedule<'a> {
             }
             if self.schedules.has_delays() {
                 for step in &steps[earlier..] {
-                    let run = Run::of_step(self, hash, (count, own), escalation, step);
-                    self.add_entries(&run, step, &mut entries);
+                    runs.push(Run::of_step(self, hash, (count, own), escalation, step));
                 }
             }
         }
@@ -379,11 +388,10 @@ impl<'a> Schedule<'a> {
                 if self.is_call_for_help(hash, own) { began } else { self.start(hash, began) };
             steps.insert(0, DueStep { due_at, ..first });
             if self.schedules.has_delays() {
-                let run = Run::of_first(self, source, (hash, alert), (count, own));
-                self.add_entries(&run, &steps[0], &mut entries);
+                runs.push(Run::of_first(self, (hash, alert), (count, own), &steps[0]));
             }
         }
-        steps.append(&mut entries);
+        self.add_entries(&runs, &mut steps);
         steps
     }
 
@@ -412,9 +420,8 @@ impl<'a> Schedule<'a> {
 
     /// Returns the last round of a step that was due, if any, and the next.
     fn rounds(&self, step: DueStep, period: Duration) -> impl Iterator<Item = DueStep> + use<> {
-        let into_round = self.now.since(step.due_at).as_nanos() % period.as_nanos();
-        let last =
-            (step.due_at <= self.now).then(|| self.now - Duration::from_nanos(into_round as u64));
+        let last = round::round_start(step.due_at, Some(period), self.now);
+        let last = (last <= self.now).then_some(last);
         let times = last.into_iter().chain([last.map_or(step.due_at, |at| at + period)]);
         times.map(move |due_at| DueStep {
             due_at,

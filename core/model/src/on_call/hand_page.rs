@@ -2,7 +2,8 @@
 //!
 //! A page is a record from which each member raises its alerts. They have the
 //! [label](crate::page_label) with its ID, and otherwise are ordinary alerts: acknowledgements
-//! answer them, and each of them ends by itself. A page is open until all have ended.
+//! answer them, and each of them ends by itself, in one of [two ways](PageAlert::follows_original).
+//! A page is open until all have ended.
 
 mod draft;
 mod index;
@@ -25,7 +26,7 @@ use crate::{alert::Entry, page_label::PAGE_LABEL};
 /// The `alertname` of a page without copies.
 pub const PAGE_ALERT_NAME: &str = "Page";
 
-/// After how long without an answer a page resolves.
+/// After how long without an answer an alert resolves that follows no original.
 pub const UNANSWERED_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The maximum number of copies in a page. It has the most severe alerts.
@@ -64,13 +65,16 @@ pub struct PageAlert {
     pub annotations: Labels,
     /// The generator URL of its original, or else empty.
     pub generator_url: Arc<str>,
-    /// The alert with which a copy resolves.
+    /// The alert that was copied. If a sender resolves it, the copy ends.
     pub original: Option<Original>,
+    /// Whether the copy lasts exactly as long as its original. Otherwise nobody will say that the
+    /// alert is over, so it ends with its acknowledgement or after [`UNANSWERED_MAX`].
+    pub follows_original: bool,
     /// Its end, which [`end`](Self::end) may find to be refuted.
     pub recorded_end: Option<PageEnd>,
 }
 
-/// The alert with which a copy resolves: the one that was copied, or its replacement.
+/// The sender's alert behind a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Original {
     /// When a member last noted that it fires. The later note wins a merge.
@@ -139,18 +143,26 @@ impl PageAlert {
         let labels = with(&alert.labels, PAGE_LABEL, page_id);
         Self {
             original: Some(Original::of(original, now)),
+            follows_original: !original.is_single_post(),
             ..Self::new(labels, annotations, alert.generator_url.clone())
         }
     }
 
-    /// Returns an open alert with nothing but its labels, which is all that a replay reads.
-    pub fn of_labels(labels: Labels) -> Self {
-        Self::new(labels, Labels::empty(), Arc::default())
+    /// Returns an open alert with nothing but its labels and its kind, which is all that a replay
+    /// reads.
+    pub fn of_labels(labels: Labels, follows_original: bool) -> Self {
+        let original = follows_original.then(|| {
+            let own = Labels::from_pairs(labels.iter().filter(|(name, _)| *name != PAGE_LABEL));
+            let (hash, fingerprint) = (own.nflog_hash(), own.fingerprint());
+            Original { fired_at: Timestamp::EPOCH, hash, fingerprint }
+        });
+        Self { original, follows_original, ..Self::new(labels, Labels::empty(), Arc::default()) }
     }
 
     fn new(labels: Labels, annotations: Labels, generator_url: Arc<str>) -> Self {
         let hash = labels.nflog_hash();
-        Self { hash, labels, annotations, generator_url, original: None, recorded_end: None }
+        let (original, follows_original, recorded_end) = (None, false, None);
+        Self { hash, labels, annotations, generator_url, original, follows_original, recorded_end }
     }
 
     /// Returns its end, if it has ended. A member that no sender reaches sees the original expire,
@@ -173,6 +185,8 @@ impl PageAlert {
         let texts = |alert: &&Self| (alert.annotations.clone(), alert.generator_url.clone());
         Self {
             original: self.original.max(other.original),
+            // 0.8.0 drops it when it writes the record.
+            follows_original: self.follows_original || other.follows_original,
             recorded_end: ends.max_by_key(rank).cloned(),
             ..core::cmp::max_by_key(self, other, texts).clone()
         }
@@ -180,6 +194,11 @@ impl PageAlert {
 }
 
 impl HandPage {
+    /// Returns its alert with this hash.
+    pub fn alert(&self, hash: u64) -> Option<&PageAlert> {
+        Some(&self.alerts[self.alerts.binary_search_by_key(&hash, |alert| alert.hash).ok()?])
+    }
+
     /// Returns its alerts that have not ended.
     pub fn open_alerts(&self) -> impl Iterator<Item = &PageAlert> {
         self.alerts.iter().filter(|alert| alert.end().is_none())

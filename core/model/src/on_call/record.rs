@@ -146,6 +146,8 @@ pub enum Content {
     Responder(Responder),
     /// `None` after a success.
     Sender(Option<Arc<SenderFailure>>),
+    /// Somebody has cleared the failure of a sender, which has reported no success.
+    SenderCleared,
     /// The version of a silence that has shortened it.
     ShortenedSilence(Shortening),
     /// The record is damaged or in another format, and is only passed on.
@@ -328,7 +330,10 @@ impl Fields {
                 text: self.text("text")?.into(),
                 created_at: self.time("created")?,
                 selection: codec::take_numbers(&mut self.0, "selection").pop()?,
-                alerts: PageAlert::decode_all(&self.text("alerts")?)?,
+                alerts: PageAlert::decode_all(
+                    &self.text("alerts")?,
+                    &codec::take_numbers(&mut self.0, "following"),
+                )?,
             })),
             Id::ListStart(..) => Content::ListStart(self.time("start")?),
             Id::Notice(..) => Content::Notice,
@@ -366,6 +371,7 @@ impl Fields {
                 previous_since: self.time("previous-since"),
                 awaited: self.awaited()?,
             }),
+            Id::Sender(..) if self.0.remove("cleared").is_some() => Content::SenderCleared,
             Id::Sender(..) => Content::Sender(match self.time("failed") {
                 Some(since) => {
                     let sender: BTreeMap<String, String> =
@@ -423,6 +429,8 @@ impl Fields {
                 self.put_time("created", page.created_at);
                 codec::put_numbers(&mut self.0, "selection", [page.selection].into_iter());
                 self.put_text("alerts", &PageAlert::encode_all(&page.alerts));
+                let following = page.alerts.iter().filter(|alert| alert.follows_original);
+                codec::put_numbers(&mut self.0, "following", following.map(|alert| alert.hash));
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
             Content::Heartbeat(Sign::Failed { at, since, beat, configured, failure }) => {
@@ -454,6 +462,7 @@ impl Fields {
                 self.put_text("sender", &serde_json::to_string(&sender).expect("strings encode"));
                 self.put_failure(failed.since, failed.at, &failed.failure);
             }
+            Content::SenderCleared => _ = self.0.insert("cleared".into(), Value::Int(1)),
             Content::Message(None) | Content::Notice | Content::Sender(None) => {}
             Content::Override(replacement) => {
                 self.put_text("schedule", &replacement.schedule);

@@ -528,6 +528,7 @@ impl OnCallStore {
             | Content::Notice
             | Content::Responder(_)
             | Content::Sender(_)
+            | Content::SenderCleared
             | Content::ShortenedSilence(_)
             | Content::Unknown => {}
         }

@@ -216,7 +216,7 @@ impl Engine {
         self.state.align_groups(now, id, starts_at, refires);
         let state = &mut self.state.lend(now);
         if refires {
-            self.on_call.on_refired(state, id);
+            self.on_call.on_refired(state, &self.records, id);
             self.notifier.withheld_mut().on_new(state, id);
             // Only those pages have kept the alert in its group, so it is flushed as a new one.
             let Parts { mut cx, notifier, .. } = self.parts(now);

@@ -5,7 +5,7 @@ use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use campana_base::time::Timestamp;
-use campana_dispatch::state::single_posts::SAME_POST_WITHIN;
+use campana_model::alert::firing::SAME_POST_WITHIN;
 use campana_model::alert::firing::{Transition, Update};
 
 /// The maximum number of first posts. Of further alerts, a what-if has only the recorded ends.

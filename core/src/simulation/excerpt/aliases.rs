@@ -238,7 +238,7 @@ impl Aliases {
         let mut record = Record::decode(id, entry);
         if let Content::HandPage(page) = &mut record.content {
             for alert in &mut Arc::make_mut(page).alerts {
-                *alert = PageAlert::of_labels(self.labels(&alert.labels));
+                *alert = PageAlert::of_labels(self.labels(&alert.labels), alert.follows_original);
             }
         }
         *entry = record.encode();

@@ -386,7 +386,9 @@ fn reduce_page(id: &Id, entry: &mut nflog::Entry, is_kept: impl Fn(&PageAlert) -
     let Content::HandPage(page) = &mut record.content else { return false };
     let page = Arc::make_mut(page);
     let kept = page.alerts.iter().filter(|alert| is_kept(alert));
-    page.alerts = kept.map(|alert| PageAlert::of_labels(alert.labels.clone())).collect();
+    page.alerts = kept
+        .map(|alert| PageAlert::of_labels(alert.labels.clone(), alert.follows_original))
+        .collect();
     page.text = Arc::default();
     if page.alerts.is_empty() {
         return false;

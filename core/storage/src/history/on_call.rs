@@ -422,11 +422,13 @@ impl RecordedHistory {
         let events = self.details().filter_map(|(at, detail)| {
             let Detail::Page(update) = detail else { return None };
             let (mut update, change) = (update.clone(), update.change);
+            if matches!(change, PageChange::Known | PageChange::Following) {
+                return None;
+            }
             // Two writes of a record in one turn are both compared with its last version.
             update.alerts.retain(|alert| last_changes.insert(alert.hash, change) != Some(change));
             let is_kind = |kind: &String| kind == PageEvent::kind(change);
-            let is_wanted = change != PageChange::Known
-                && !update.alerts.is_empty()
+            let is_wanted = !update.alerts.is_empty()
                 && period.contains(&at)
                 && (query.kinds.is_empty() || query.kinds.iter().any(is_kind))
                 && query

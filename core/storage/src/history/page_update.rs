@@ -61,6 +61,8 @@ pub enum PageChange {
     OriginalExpired,
     /// Their originals had expired only on one member.
     Resumed,
+    /// These copies, which have just begun, follow their originals. Only a replay needs that.
+    Following,
 }
 
 impl PageUpdate {
@@ -69,11 +71,7 @@ impl PageUpdate {
     pub fn between(old: Option<&HandPage>, new: &HandPage, started_at: Timestamp) -> Vec<Self> {
         let mut by_change = BTreeMap::<PageChange, Vec<PageMember>>::new();
         for alert in &new.alerts {
-            let before = old.and_then(|old| {
-                let index =
-                    old.alerts.binary_search_by_key(&alert.hash, |other| other.hash).ok()?;
-                Some(&old.alerts[index])
-            });
+            let before = old.and_then(|old| old.alert(alert.hash));
             let beginning = match before {
                 Some(_) => None,
                 None if new.created_at >= started_at => Some(PageChange::Created),
@@ -87,7 +85,8 @@ impl PageUpdate {
                 _ => None,
             };
             let original = alert.original.map(|original| original.hash);
-            for change in beginning.into_iter().chain(ending) {
+            let kind = beginning.filter(|_| alert.follows_original).map(|_| PageChange::Following);
+            for change in [beginning, kind, ending].into_iter().flatten() {
                 by_change
                     .entry(change)
                     .or_default()
@@ -111,13 +110,13 @@ impl PageUpdate {
 impl PageChange {
     /// Returns whether this is the first that a member learns of the alerts.
     pub const fn is_beginning(self) -> bool {
-        matches!(self, Self::Created | Self::Known)
+        matches!(self, Self::Created | Self::Known | Self::Following)
     }
 
     /// Returns the change as a keyword, and what happened to the page in words.
     pub const fn describe(self) -> (&'static str, &'static str) {
         match self {
-            Self::Created | Self::Known => ("created", "created"),
+            Self::Created | Self::Known | Self::Following => ("created", "created"),
             Self::Resolved => ("resolved", "ended: somebody resolved it"),
             Self::AcknowledgementRanOut => ("timeout", "ended: its acknowledgement ran out"),
             Self::Unanswered => ("unanswered", "ended: nobody answered within 24 hours"),
@@ -149,7 +148,7 @@ mod tests {
 
     #[test]
     fn the_stored_samples_of_pages_and_single_posts_stay_readable() {
-        let page = Detail::Page(PageUpdate {
+        let update = PageUpdate {
             id: "1-2".into(),
             receiver: "db".into(),
             created_by: "ann".into(),
@@ -158,9 +157,13 @@ mod tests {
             change: PageChange::Unanswered,
             alerts: [PageMember { hash: 7, original: Some(9) }].into(),
             is_open: true,
-        });
+        };
+        let following =
+            Detail::Page(PageUpdate { change: PageChange::Following, ..update.clone() });
+        let page = Detail::Page(update);
         let post = Post { hash: 7, times: (None, None), starts_at: Timestamp::from_nanos(1) };
-        let samples: [(Detail, &[u8]); 3] = [
+        let samples: [(Detail, &[u8]); 4] = [
+            (following, b"\x1a\x031-2\x02db\x03ann\x02\x04help\x08\x01\x07\x01\x09\x01"),
             (Detail::OpenPost(post, true), b"\x1c\x07\x00\x00\x02\x01"),
             (page, b"\x1a\x031-2\x02db\x03ann\x02\x04help\x04\x01\x07\x01\x09\x01"),
             (Detail::Hold(7, SinglePostHold::Lingering), b"\x1b\x07\x02"),

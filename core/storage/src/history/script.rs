@@ -24,7 +24,7 @@ use super::{
     coverage::GapCause,
     detail::{AlertState, Detail, Post, Process, Redirected, Running, SinglePostHold, State},
     format::{Lifecycle, Resolution, TICK},
-    page_update::PageUpdate,
+    page_update::{PageChange, PageUpdate},
     read::{Event, EventKind, Record, RecordedHistory, Text},
     replay_input::{ReplayInput, Step, TimedStep, with_defaults_of},
 };
@@ -527,7 +527,7 @@ impl<'a> Builder<'a> {
         let indexes = update.alerts.iter().filter_map(|alert| self.by_hash.get(&alert.hash));
         let alerts = Vec::from_iter(indexes.map(|index| {
             let labels = self.history.labels(*index);
-            PageAlert::of_labels(labels.clone())
+            PageAlert::of_labels(labels.clone(), update.change == PageChange::Following)
         }));
         let mut page = HandPage {
             id: update.id.clone(),

@@ -103,6 +103,9 @@ pub(super) fn description(cx: Context<'_>, page: &HandPage) -> Html {
         @match page.end() {
             Some(end) => (ending(cx, end)),
             None if cx.view.records.is_unanswered(page, cx.now) => "Nobody has answered yet.",
+            None if page.open_alerts().any(|alert| alert.follows_original) => {
+                "It is answered, and pages again if its alert outlasts the acknowledgement."
+            }
             None => "It is answered, and resolves when its acknowledgement runs out.",
         }
     } }

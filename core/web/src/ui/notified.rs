@@ -4,7 +4,6 @@ use alloc::{string::String, sync::Arc, vec::Vec};
 
 use campana_base::{id::AlertId, time::Timestamp};
 use campana_model::{
-    digest_key::digest_key,
     group::Group,
     health::{IntegrationKey, State},
     nflog::{Notified, hashes::sorted},
@@ -89,11 +88,11 @@ impl Fallback<'_> {
 /// Returns the fallback receivers that are in the notification log.
 pub(super) fn fallbacks(cx: Context<'_>) -> Vec<Fallback<'_>> {
     let mut all = Vec::new();
-    for failed in cx.view.config.receivers.iter().filter(|it| it.on_failure.is_some()) {
-        let key = digest_key(&failed.name).into();
+    let digests = cx.view.config.receivers.iter().filter_map(|receiver| receiver.digest());
+    for (key, failed) in sorted(digests.collect()) {
         for receiver in sorted(cx.view.nflog.keys_of(&key).map(|it| &it.receiver).collect()) {
             let entries = cx.view.receiver_log(&key, receiver).into_iter().filter_map(|it| it.1);
-            all.push(Fallback { failed: &failed.name, receiver, entries: entries.collect() });
+            all.push(Fallback { failed, receiver, entries: entries.collect() });
         }
     }
     all

@@ -1,5 +1,6 @@
 //! Contact lists: an entry is sent once the alert has been due for its person for its `after`, and
-//! only then. The fallback of the schedule gets the alerts that no entry has delivered.
+//! only then. The fallback of the schedule gets the alerts that no entry of the backup, who is the
+//! last step, has delivered.
 
 use super::{Findings, findings::describe};
 use crate::{
@@ -36,6 +37,15 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         }
         if let Some(sent) = pages(facts, Contact::Fallback, alert).next() {
             let holds = lists.iter().any(|list| list.may_be_unreached(sent.at));
+            let counted = facts.anywhere(alert, |state| &state.notifiable.may).next(0.0);
+            let fires = facts.states[alert].iter().all(|state| {
+                state.firing.valid.must.covers(Span::new(counted + PROCESSING, sent.at))
+            });
+            let last_step =
+                counted + (team.step + FALLBACK_AFTER) * 0.998 - 2.0 * facts.cluster.skew;
+            let name = "contact lists: the fallback waits for the last step";
+            let is_early = fires && sent.at < last_step - PROCESSING;
+            found.case(name, sent.at, !is_early, || describe(facts, alert, sent.member));
             let name = "contact lists: only an unreached person's alert goes to the fallback";
             found.case(name, sent.at, holds, || describe(facts, alert, sent.member));
         }
@@ -55,6 +65,11 @@ fn pages<'a>(
 impl List<'_> {
     fn entries(&self) -> &[Entry] {
         &self.team.lists[self.person]
+    }
+
+    /// Returns the time from the start of the list to its last entry.
+    fn length(&self) -> f64 {
+        self.entries().last().expect("a list has an entry").after
     }
 
     const fn contact(&self, index: usize) -> Contact {
@@ -111,7 +126,10 @@ impl List<'_> {
             .filter(|last| facts.cluster.lost_at(sent.member, last.from) > sent_at);
         let started = resumed.map_or(counted, |last| last.until);
         let is_due = self.team.shifts(self.person).any(|(shift, step)| {
-            shift.widened(slack, slack).overlaps(waited)
+            // The list of a backup who comes on call runs to its end.
+            let is_promoted = step > 0.0 && self.person > 0;
+            let rest = if is_promoted { self.length() } else { 0.0 };
+            shift.widened(slack, slack + rest).overlaps(waited)
                 && (started + step).max(shift.from) + after - slack <= sent_at
         });
         let is_firing = state.firing.kept.may.overlaps(waited);
@@ -186,11 +204,15 @@ impl List<'_> {
                     );
                 }
             }
-            let last = self.entries().last().expect("a list has an entry").after;
-            let overdue = start + (last + FALLBACK_AFTER) * 1.002 + rules::FALLBACK_INTERVAL;
+            // The round ends with the longest list. After a handoff, its step can still be ahead.
+            let lengths =
+                (0..self.team.lists.len()).map(|person| Self { person, ..*self }.length());
+            let ahead = self.team.repeat.filter(|_| span.from < shift.from).map_or(0.0, |_| step);
+            let round = lengths.fold(0.0, f64::max) + ahead;
+            let overdue = start + (round + FALLBACK_AFTER) * 1.002 + rules::FALLBACK_INTERVAL;
             let deadline = overdue + 2.0 * facts.lateness();
             let is_cut_off = |index| self.failing(index).covers(Span::new(began, deadline));
-            if deadline < until && (0..self.entries().len()).all(is_cut_off) {
+            if step > 0.0 && deadline < until && (0..self.entries().len()).all(is_cut_off) {
                 let name = "contact lists: a due page that no channel takes goes to the fallback";
                 self.case(found, name, (member, deadline), is_paged(Contact::Fallback, deadline));
             }

@@ -41,7 +41,8 @@ fn due_at(path: &Path<'_>, old: usize, after: f64) -> Option<f64> {
     let is_near = |at: f64| (at - before.until).abs() < facts.settings.group_interval - 2.0;
     let counted = before.from + facts.tick();
     let due = (counted + after * 1.002).max(own.from.max(before.until) + facts.tick() + 1.0);
-    if !is_near(own.from) || counted >= before.until || due == NEVER {
+    // A later start may follow the flush that sees the end.
+    if !is_near(own.from) || own.from > before.until || counted >= before.until || due == NEVER {
         return None;
     }
     let period = Span::new(before.from, due + facts.lateness());

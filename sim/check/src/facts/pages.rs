@@ -15,7 +15,8 @@ pub(crate) struct PageAlert<'a> {
     pub(crate) original: Option<usize>,
     /// When the member must have the record.
     pub(crate) known: Vec<Times>,
-    /// When the member has an answer. That of an acknowledgement which has run out stays.
+    /// When the member has an answer. Unless it follows its original, that of an acknowledgement
+    /// which has run out stays.
     pub(crate) answered: Vec<Bounds>,
     /// The earliest time at which any member has a cause to end it.
     pub(crate) may_end_at: f64,
@@ -92,17 +93,27 @@ impl<'a> Facts<'a> {
         let answer = answer.map_or(Span::new(NEVER, NEVER), |(_, span)| span);
         // A member that lacks the take-back sees the acknowledgement run out.
         let is_taken_back = |known: &Times| known.covers(Span::new(answer.until - skew, NEVER));
-        let may_run_out_at =
-            if taken_back.iter().all(is_taken_back) { NEVER } else { answer.until - skew };
+        let must_follow = original.is_some_and(|alert| self.has_only_ends(alert, page));
+        let may_run_out = !must_follow && !taken_back.iter().all(is_taken_back);
+        let may_run_out_at = if may_run_out { answer.until - skew } else { NEVER };
 
         let original_may_end_at = original.map_or(NEVER, |alert| self.may_end_at(alert, page.at));
         let may_end_at =
             receipt.page.expired_at.unwrap_or(NEVER).min(may_run_out_at).min(original_may_end_at);
         // The end of a copy ends its acknowledgement, even if a peer then refutes that end.
-        let kept = Times::between(answer.from, taken_back_at.min(original_may_end_at));
+        let may_resume_at = if original.is_some() { answer.until - skew } else { NEVER };
+        let kept =
+            Times::between(answer.from, taken_back_at.min(original_may_end_at).min(may_resume_at));
+        // A copy that follows its original pages again, unless that is muted.
+        let quiet = match original.filter(|_| must_follow) {
+            Some(alert) => (self.anywhere(alert, |state| &state.muted.may))
+                .and(&Times::between(answer.from, NEVER))
+                .or(&Times::between(answer.from, answer.until + skew)),
+            None => Times::between(answer.from, NEVER),
+        };
         let answered = Vec::from_iter(members.clone().map(|member| Bounds {
             must: has_answer[member].and(&kept),
-            may: Times::between(answer.from, NEVER).minus(&taken_back[member].widened(-skew, 0.0)),
+            may: quiet.minus(&taken_back[member].widened(-skew, 0.0)),
         }));
 
         let has_run_out = Times::between(answer.until + skew, NEVER);
@@ -120,6 +131,12 @@ impl<'a> Facts<'a> {
         PageAlert { index, page, original, known, answered, may_end_at, ended, attempts }
     }
 
+    /// Returns whether an alert is no single post when a page copies it, by the posts until then.
+    fn has_only_ends(&self, alert: usize, page: &Page) -> bool {
+        let posts = self.states[alert].iter().flat_map(|state| &state.firing.posts);
+        posts.filter(|post| post.at <= page.at + PROCESSING).all(|post| post.has_end)
+    }
+
     /// Returns the first time from `at` on at which some member may see an alert end.
     fn may_end_at(&self, alert: usize, at: f64) -> f64 {
         let ends = self.anywhere_ended(alert);
@@ -131,11 +148,9 @@ impl<'a> Facts<'a> {
     }
 
     /// Returns the spread of each end that a member must have written for the copy of an alert,
-    /// because a flush has found the alert gone. A copy follows a replacement, and outlasts a hold.
+    /// because a flush has found the alert gone. The copy of a single post outlasts its expiry.
     fn found_gone(&self, alert: usize, page: &Page, known: &[Times]) -> Vec<Vec<Times>> {
         let after_page = Times::between(page.at, NEVER);
-        let replaced_at =
-            self.may_be_replaced(alert).and(&self.anywhere_ended(alert)).next(page.at);
         let gone = self.anywhere(alert, |state| &state.firing.kept.may);
         let gone = gone.or(&self.anywhere(alert, |state| &state.firing.kept_by_peer)).complement();
         let takes = self.tick() + self.lateness();
@@ -145,7 +160,9 @@ impl<'a> Facts<'a> {
                 let Some(firing) = state.firing.valid.must.last(gap.from) else { continue };
                 let found = Span::new(firing.until - PROCESSING, gap.from + takes);
                 let flushing = self.cluster.ready[member].minus(&self.cluster.reloading[member]);
-                if found.until < replaced_at
+                let is_resolved =
+                    state.firing.last_post(gap.from).is_some_and(|post| !post.fires());
+                if (is_resolved || self.has_only_ends(alert, page))
                     && known[member].and(&flushing).covers(found)
                     && !state.firing.held.overlaps(found)
                 {

@@ -54,13 +54,6 @@ impl Facts<'_> {
         self.takeovers[alert].iter().map(since).collect()
     }
 
-    /// Returns when another alert may replace an alert that ends.
-    pub(crate) fn may_be_replaced(&self, alert: usize) -> Times {
-        let others = self.siblings(alert).filter(|other| *other != alert);
-        let window = window(&self.cluster);
-        Times::from_iter(others.map(|other| self.takeovers[other].clone())).widened(window, 0.0)
-    }
-
     fn chain_start(&self, alert: usize, takeover: Span) -> f64 {
         // The end can be up to two windows before the flush that passes the timer on.
         let reach = takeover.length() + 2.0 * window(&self.cluster);

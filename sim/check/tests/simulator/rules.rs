@@ -16,6 +16,7 @@ mod incident;
 mod incident_keys;
 mod inheritance;
 mod isolation;
+mod last_resort;
 mod limit;
 mod links;
 mod maintenance;

@@ -1,6 +1,7 @@
 //! Fallback receivers (`on_failure`): they get a digest of the alerts that have been pending at
 //! every integration of another receiver for too long, and later their resolutions. The fallback of
-//! a schedule is one too, for the `on_call` receivers that have no `on_failure`.
+//! a schedule is one too, for the `on_call` receivers that have no `on_failure`. Those share one
+//! digest for each such fallback.
 //!
 //! A digest is a notification like any other, under a group key of its own. So it is muted,
 //! deduplicated, retried and shared between cluster members in the same way.
@@ -41,9 +42,10 @@ const DIGESTS_PER_CALL: usize = 8;
 /// The digests of all receivers with `on_failure`. An idle one costs nothing per event.
 #[derive(Debug, Default)]
 pub(crate) struct Fallbacks {
-    /// Sorted by the receiver that they replace. The other fields refer to these indexes.
+    /// The other fields refer to these indexes.
     digests: Vec<Digest>,
     by_group_key: Map<Arc<str>, usize>,
+    by_replaced: Map<Arc<str>, usize>,
     /// The next flushes.
     timers: Timers<usize>,
     /// The digests that have members.
@@ -53,19 +55,26 @@ pub(crate) struct Fallbacks {
 }
 
 impl Fallbacks {
-    /// Applies the `on_failure` settings of a configuration. A digest that keeps its two receivers
-    /// keeps its alerts. All are flushed.
+    /// Applies the `on_failure` settings of a configuration. A digest that keeps its key and its
+    /// receiver keeps its alerts. All are flushed.
     pub(crate) fn configure(&mut self, now: Instant, config: &Config) {
         let old = core::mem::take(self).digests.into_iter();
-        let mut old = BTreeMap::from_iter(old.map(|digest| (digest.failed.clone(), digest)));
+        let mut old = BTreeMap::from_iter(old.map(|digest| (digest.group_key.clone(), digest)));
         // Even a receiver that no route uses can be paged by hand.
-        let all = config.receivers.iter();
-        let settings = BTreeMap::from_iter(
-            all.filter_map(|receiver| Some((&receiver.name, receiver.on_failure.as_ref()?))),
-        );
-        for (index, (failed, on_failure)) in settings.into_iter().enumerate() {
-            let mut digest = Digest::new(now, config, failed, on_failure);
-            if let Some(old) = old.remove(failed).filter(|old| old.receiver == digest.receiver) {
+        let mut by_key = BTreeMap::<_, Vec<_>>::new();
+        for receiver in config.receivers.iter() {
+            if let Some(key) = receiver.digest() {
+                by_key.entry(key).or_default().push(receiver);
+            }
+        }
+        for (index, ((group_key, failed), replaced)) in by_key.into_iter().enumerate() {
+            let old = old.remove(&group_key);
+            let mut digest = Digest::new(now, config, (group_key, failed), &replaced);
+            for name in &digest.replaced {
+                self.by_replaced.insert(name.clone(), index);
+            }
+            if let Some(old) = old.filter(|old| old.receiver == digest.receiver) {
+                digest.unreached = old.unreached;
                 digest.members = old.members;
                 digest.hashes = old.hashes;
                 digest.forwarded = old.forwarded;
@@ -149,13 +158,11 @@ impl Fallbacks {
         position: Position,
         pending: Sorted<Key, Pending>,
     ) -> Vec<&'a Receiver> {
-        let config = cx.state.config;
         let digest = &mut self.digests[index];
-        let Some(failed) = config.receiver(&digest.failed) else { return Vec::new() };
         let current = digest.current_receivers(cx);
         let all = [&current[..], &digest.other_receivers(cx, &current)].concat();
         let keys = Keys { current: digest.keys(&current), all: digest.keys(&all) };
-        match update::update(cx, digest, failed, &keys, position, pending) {
+        match update::update(cx, digest, &keys, position, pending) {
             Some(next_flush) => self.timers.set(index, next_flush),
             None => _ = self.timers.clear(index),
         }
@@ -224,17 +231,22 @@ impl Fallbacks {
         self.in_use.iter().any(|index| self.digests[*index].hashes.contains(&hash))
     }
 
-    /// Returns the receiver that the digest of a key replaces, if that is still configured.
-    pub(crate) fn replaced_receiver(&self, key: &Key) -> Option<&Arc<str>> {
+    /// Returns the receivers that the digest of a key replaces, if that is still configured.
+    pub(crate) fn replaced_receivers(&self, key: &Key) -> Option<&[Arc<str>]> {
         let digest = self.find(key)?;
         let is_fallback =
             digest.receiver == key.receiver || digest.channels.contains(&key.receiver);
-        is_fallback.then_some(&digest.failed)
+        is_fallback.then_some(&digest.replaced)
+    }
+
+    /// Returns the name by which the digest of a key calls the receivers that it replaces.
+    pub(crate) fn failed_name(&self, key: &Key) -> Option<&Arc<str>> {
+        self.find(key).filter(|_| self.has_digest(key)).map(|digest| &digest.failed)
     }
 
     /// Returns whether a key is that of a digest which is still configured.
     pub(crate) fn has_digest(&self, key: &Key) -> bool {
-        self.replaced_receiver(key).is_some()
+        self.replaced_receivers(key).is_some()
     }
 
     /// Returns whether a key is that of a digest to a person who is no longer on call.
@@ -252,14 +264,14 @@ impl Fallbacks {
         let keys = cx.log.digest_keys().into_iter();
         keys.filter(|key| cx.state.config.integration(key).is_some())
             .filter_map(|key| {
-                Some(DigestKey { replaced: self.replaced_receiver(key)?, key: key.clone() })
+                Some(DigestKey { replaced: self.replaced_receivers(key)?, key: key.clone() })
             })
             .collect()
     }
 
     /// Returns the digest that replaces a receiver.
     fn index_of(&self, failed: &str) -> Option<usize> {
-        self.digests.binary_search_by(|digest| (*digest.failed).cmp(failed)).ok()
+        self.by_replaced.get(failed).copied()
     }
 
     /// Returns the digests of the `on_call` receivers that can select the receiver of a key for its

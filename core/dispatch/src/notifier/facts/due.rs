@@ -17,19 +17,20 @@ use crate::{context::Context, notification_log::group_key};
 
 /// The key of one integration of a fallback receiver.
 pub(crate) struct DigestKey<'a> {
-    /// The receiver whose overdue pages the digest has.
-    pub(crate) replaced: &'a str,
+    /// The receivers whose overdue pages the digest has, ascending.
+    pub(crate) replaced: &'a [Arc<str>],
     pub(crate) key: Key,
 }
 
-/// Returns when an alert's last page for a receiver fell due, including the pages that the receiver
-/// would get as a fallback. Steps count up to the end of `period`, and handoffs only within it.
+/// Returns when an alert's last page for any of some ascending `receivers` fell due, including those
+/// that they would get as fallbacks. Steps count up to the end of `period`, and handoffs only within
+/// it.
 ///
 /// A page without a step has the time [`Timestamp::EPOCH`]. `None` means that all pages have ended.
 pub(crate) fn last_page(
     cx: &Context<'_>,
     alert: &alert::Entry,
-    receiver: &str,
+    receivers: &[Arc<str>],
     period: &Range<Timestamp>,
 ) -> Option<Timestamp> {
     let schedule = cx.state.config.step_schedule(cx.records, period.end);
@@ -40,17 +41,22 @@ pub(crate) fn last_page(
     let last_of_route = |route: &Route| {
         let steps = schedule.steps(&route.receiver, alert.nflog_hash, &alert.alert);
         let due = steps.iter().filter(|step| step.due_at <= period.end);
-        let own = due.filter(|step| cx.leads_to(&step.receiver, receiver));
+        let own = due.filter(|step| cx.leads_to_any(&step.receiver, receivers));
         // A handoff after a step makes that step due again, for the next person on call.
         let last = own.filter_map(|step| handoff_at(&step.receiver).max(Some(step.due_at))).max();
-        last.or_else(|| has_untimed_page(cx, route, alert, receiver).then_some(Timestamp::EPOCH))
+        last.or_else(|| has_untimed_page(cx, route, alert, receivers).then_some(Timestamp::EPOCH))
     };
     routes(cx, alert).filter_map(last_of_route).max()
 }
 
 /// Returns whether a page without a due time leads to a receiver: the route's own notification, or
 /// a step that is still pending although the escalation no longer has it as due.
-fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, receiver: &str) -> bool {
+fn has_untimed_page(
+    cx: &Context<'_>,
+    route: &Route,
+    alert: &alert::Entry,
+    receivers: &[Arc<str>],
+) -> bool {
     let config = cx.state.config;
     let source = &route.receiver;
     let hash = alert.nflog_hash;
@@ -60,7 +66,7 @@ fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, recei
         })
     };
     let has_schedule = config.extensions().schedules.target(source).is_some();
-    if !has_schedule && cx.leads_to(source, receiver) {
+    if !has_schedule && cx.leads_to_any(source, receivers) {
         // An acknowledgement does not withdraw a first notification. It ends the route's own page
         // only once an integration has got the alert.
         let fires = |key: &Key| cx.log.get(key).is_some_and(|entry| entry.fires(hash));
@@ -72,7 +78,7 @@ fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, recei
     }
     let is_pending = |key: &Key| has(cx.log.pending_alerts(key), hash);
     let steps = config.extensions().steps.named(source).iter().chain([source]);
-    steps.filter(|step| cx.leads_to(step, receiver)).any(|step| {
+    steps.filter(|step| cx.leads_to_any(step, receivers)).any(|step| {
         let selected = cx.schedule().roster().selected(step, cx.state.now.wall);
         let mut channels = selected.chain((step != source).then_some(step));
         channels.any(|channel| has_key(channel, &is_pending))

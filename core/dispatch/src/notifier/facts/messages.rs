@@ -107,8 +107,7 @@ pub(crate) fn has_ended(cx: &Context<'_>, acknowledgement: &Arc<str>, hash: u64)
 }
 
 pub(crate) fn is_acknowledged(cx: &Context<'_>, hash: u64) -> bool {
-    let now = cx.state.now.wall;
-    cx.records.acknowledgements().covers(hash, now) || cx.records.is_answered_page(hash, now)
+    cx.records.is_answered(hash, cx.state.now.wall)
 }
 
 /// Sorts alerts of a message under `key` by the keys that they have now. Those differ for a

@@ -50,6 +50,8 @@ pub(crate) enum Duty {
     Step,
     /// It is acknowledged, which stops repeats but not a first notification.
     Acknowledged,
+    /// It is a page by hand that is not repeated.
+    Once,
     /// No step is due yet.
     Waiting,
     /// It is a single post that has had all its steps.
@@ -86,7 +88,7 @@ pub(crate) enum Want {
 impl Duty {
     /// Returns whether an alert that the recipient lacks is pending.
     pub(crate) const fn pages(self) -> bool {
-        matches!(self, Self::Open | Self::Step | Self::Acknowledged)
+        matches!(self, Self::Open | Self::Step | Self::Acknowledged | Self::Once)
     }
 
     /// Returns whether an alert that the recipient has is repeated.
@@ -130,15 +132,16 @@ mod tests {
     use super::{Duty::*, Evidence::*, Record::*, Want::*, *};
 
     const RECORDS: [Record; 4] = [Nothing, Unconfirmed, Earlier, Delivered];
-    const ANY: &[Duty] = &[Open, Step, Acknowledged, Waiting, Lingering, Withdrawn, Elsewhere];
+    const ANY: &[Duty] =
+        &[Open, Step, Acknowledged, Once, Waiting, Lingering, Withdrawn, Elsewhere];
 
     /// The wants for each of [`RECORDS`], outside of the warm-up.
     const TABLE: [(Evidence, &[Duty], [Want; 4]); 14] = [
         (Firing, &[Open, Step], [Fire, Fire, Fire, Repeat]),
-        (Firing, &[Acknowledged], [Fire, Fire, Fire, List]),
+        (Firing, &[Acknowledged, Once], [Fire, Fire, Fire, List]),
         (Firing, &[Waiting], [Omit, Hold, Hold, List]),
         (Firing, &[Lingering, Withdrawn, Elsewhere], [Omit, Mention, Mention, List]),
-        (Doubtful, &[Open, Step, Acknowledged], [Fire, Fire, Fire, List]),
+        (Doubtful, &[Open, Step, Acknowledged, Once], [Fire, Fire, Fire, List]),
         (Doubtful, &[Waiting], [Omit, Hold, Hold, List]),
         (Doubtful, &[Lingering, Withdrawn, Elsewhere], [Omit, Mention, Mention, List]),
         (Awaited, ANY, [Omit, HoldForPost, Hold, List]),
@@ -146,7 +149,7 @@ mod tests {
         (MutedAtStop, ANY, [HoldForPost; 4]),
         (Overruled, ANY, [Omit; 4]),
         (Missed, ANY, [Fire; 4]),
-        (Resolved, &[Open, Step, Acknowledged], [Resolve; 4]),
+        (Resolved, &[Open, Step, Acknowledged, Once], [Resolve; 4]),
         (Resolved, &[Waiting, Lingering, Withdrawn, Elsewhere], [Omit, Resolve, Resolve, Resolve]),
     ];
 

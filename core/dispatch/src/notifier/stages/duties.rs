@@ -16,7 +16,7 @@ use crate::{
     delivery::Plan,
     notification_log::keys_of,
     notifier::facts::{due, messages::is_acknowledged, missed, page::Duty},
-    on_call::{contact_lists::has_begun, counts},
+    on_call::{contact_lists::has_begun, counts, hand_pages::copies},
 };
 
 /// The effect of acknowledgements, steps and shifts on a notification.
@@ -77,6 +77,7 @@ impl Duties {
                 })
                 .max_by_key(|(due_at, _)| *due_at)
                 .filter(|(_, step)| !steps.is_obsolete(copy, step))
+                .filter(|_| !copies::has_resolved_original(cx, copy.hash))
                 .filter(|(_, step)| !(is_lingering && steps.has_reached_somebody(copy, step)));
             let overdue = due
                 .as_ref()
@@ -109,12 +110,12 @@ impl Duties {
         duties
     }
 
-    /// Returns the duties of a fallback receiver, which end with those of the receiver that it has
+    /// Returns the duties of a fallback receiver, which end with those of the receivers that it has
     /// `replaced`. Without that, the plan is one whose group or digest a reload has removed.
     pub(crate) fn of_digest(
         cx: &Context<'_>,
         plan: &Plan,
-        replaced: Option<&Arc<str>>,
+        replaced: Option<&[Arc<str>]>,
         is_off_duty: bool,
     ) -> Self {
         let now = cx.state.now.wall;
@@ -162,6 +163,8 @@ impl Duties {
         let has = |wanted| self.by_alert.iter().any(|(_, duty)| *duty == wanted);
         Some(if has(Duty::Waiting) || has(Duty::Lingering) {
             SkipReason::StepNotDue
+        } else if has(Duty::Once) {
+            SkipReason::PageNotRepeated
         } else if has(Duty::Elsewhere) {
             SkipReason::OffDuty
         } else {
@@ -171,8 +174,13 @@ impl Duties {
 
     /// Adds an alert with the duty that it would have without an acknowledgement.
     fn add(&mut self, cx: &Context<'_>, key: &Key, hash: u64, duty: Duty) {
+        let is_unrepeated = || {
+            cx.records.hand_pages().is_timed(hash)
+                || copies::has_resolved_original(cx, hash)
+                || copies::is_muted(cx, hash)
+        };
         let duty = if !is_acknowledged(cx, hash) {
-            duty
+            if duty == Duty::Open && is_unrepeated() { Duty::Once } else { duty }
         } else if duty.pages() && !yields_to_acknowledgement(cx, key, hash) {
             Duty::Acknowledged
         } else {

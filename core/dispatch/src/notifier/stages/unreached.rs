@@ -12,7 +12,7 @@ use campana_base::{
 };
 use campana_config::Receiver;
 use campana_model::{
-    alert::{self, firing::earliest_start},
+    alert::{self, Alert, firing::earliest_start},
     nflog::{Key, ListProgress, hashes::has},
     route::Route,
 };
@@ -21,7 +21,7 @@ use crate::{
     context::Context,
     notification_log::{Cause, keys_of},
     notifier::facts::{
-        contact_lists::{has_reached_person, path_from},
+        contact_lists::{has_got, list_keys, path_from},
         reached::Firing,
         retention::PENDING_GRACE,
     },
@@ -112,6 +112,25 @@ fn follow<'c>(
     }
     cx.log.apply(now, key, Cause::Progressed(progress.into_iter().collect()));
     entries
+}
+
+/// Returns whether the person who lacks a page under a key has got that firing elsewhere: at
+/// another entry of the list that `on_call` selects, or at any channel of their own.
+fn has_reached_person(
+    cx: &Context<'_>,
+    (firing, alert): (&Firing<'_>, &Alert),
+    on_call: &str,
+    key: &Key,
+) -> bool {
+    let (config, schedules) = (cx.state.config, cx.schedule().schedules);
+    let mut keys = Vec::from_iter(list_keys(cx, on_call, &key.group_key));
+    if let Some(person) = schedules.owner(&key.receiver).and_then(|name| schedules.person(name)) {
+        for group_key in firing.routes.iter().map(|route| firing.group_key(route)) {
+            let own = person.receivers().filter(|name| schedules.owner(name) == Some(&person.name));
+            keys.extend(own.flat_map(|name| keys_of(config.receiver(name), group_key.clone())));
+        }
+    }
+    keys.iter().any(|other| other != key && has_got(cx, (firing, alert), other))
 }
 
 /// Returns the keys of broken channels whose page of an alert is that of a firing before its

@@ -1,26 +1,29 @@
-//! Ends the copies in pages with their originals.
+//! What the originals of copies mean for them: when a copy pauses, and when it ends.
 
 use alloc::{collections::BTreeMap, sync::Arc};
+use core::time::Duration;
 
 use campana_base::id::AlertId;
 use campana_model::{
     alert::{
-        Entry, Mark,
+        Entry,
         firing::{Cause, End},
     },
     nflog::notified::next,
     on_call::{
-        HandPage, OnCallStore, Per,
-        hand_page::{Original, PageAlert, PageEnd, PageEndCause},
+        HandPage, OnCallStore,
+        hand_page::{Answer, Original, PageAlert, PageEnd, PageEndCause},
     },
     page_label,
-    route::Route,
 };
 
-use crate::{on_call::replacements::window, state::StateRef};
+use crate::{context::Context, state::StateRef};
 
-/// Handles the alerts that a flush has found resolved. Each of their copies follows a replacement,
-/// or else ends.
+/// For how long a copy follows an original that no member has, as after a second migration. A
+/// member that has it notes so after half of this time.
+const ORIGINAL_MISSING_MAX: Duration = Duration::from_secs(3600);
+
+/// Ends the copies of the alerts that a flush has found resolved.
 pub(in crate::on_call) fn on_resolved(
     state: &StateRef<'_>,
     records: &mut OnCallStore,
@@ -28,37 +31,15 @@ pub(in crate::on_call) fn on_resolved(
 ) {
     let now = state.now.wall;
     let mut changed = BTreeMap::<Arc<str>, HandPage>::new();
-    for entry in resolved.map(|id| state.alert(id)) {
-        let pages = records.hand_pages().with_copy_of(entry.nflog_hash);
-        let Some(end) = End::of(&entry.alert, now).filter(|_| !pages.is_empty()) else { continue };
-        // Whoever asks for help acknowledges a single post, which ends its hold and not its cause.
-        // Likewise, whoever forwards a page then resolves their own.
-        if (end.cause == Cause::Expired && entry.was_held(state.config.resolve_timeout))
-            || page_label::is_page(&entry.alert.labels)
-        {
-            continue;
-        }
-        let latest = replacement(state, entry, end);
-        let cause = match end.cause {
-            Cause::Expired => PageEndCause::OriginalExpired,
-            Cause::Resolved | Cause::Restarted | Cause::Released => PageEndCause::OriginalResolved,
-        };
-        // This member may lag behind the one that has made the copy, and have an earlier firing.
-        let is_ended = |copy: &PageAlert| {
-            let is_own =
-                |own: Original| own.hash == entry.nflog_hash && own.fired_at <= end.seen_at;
-            copy.end().is_none() && copy.original.is_some_and(is_own)
-        };
-        for page in pages.into_iter().filter(|page| page.alerts.iter().any(is_ended)) {
-            let page = changed.entry(page.id.clone()).or_insert_with(|| HandPage::clone(page));
-            for copy in page.alerts.iter_mut().filter(|copy| is_ended(copy)) {
-                // An alert that already fired beside the original has a cause of its own.
-                let is_later =
-                    |new: &&Entry| copy.original.is_some_and(|own| own.fired_at < new.start());
-                match latest.filter(is_later) {
-                    Some(new) => copy.original = Some(Original::of(new, now)),
-                    None => copy.recorded_end = Some(PageEnd { at: now, cause: cause.clone() }),
-                }
+    // Whoever forwards a text then resolves their own page.
+    let of_senders = resolved.map(|id| state.alert(id));
+    for entry in of_senders.filter(|entry| !page_label::is_page(&entry.alert.labels)) {
+        let cause = |copy: &PageAlert| end_cause(state, copy, entry);
+        for page in records.hand_pages().with_copy_of(entry.nflog_hash) {
+            for (index, copy) in page.alerts.iter().enumerate() {
+                let Some(cause) = cause(copy).filter(|_| copy.end().is_none()) else { continue };
+                let page = changed.entry(page.id.clone()).or_insert_with(|| HandPage::clone(page));
+                page.alerts[index].recorded_end = Some(PageEnd { at: now, cause });
             }
         }
     }
@@ -67,53 +48,84 @@ pub(in crate::on_call) fn on_resolved(
     }
 }
 
-/// Returns the latest unmuted alert that replaces an `old` one in one of its groups, unless `per:
-/// alert` says that its alerts have nothing to do with each other.
-fn replacement<'a>(state: &'a StateRef<'_>, old: &Entry, end: End) -> Option<&'a Entry> {
-    let labels = &old.alert.labels;
-    let is_per_alert = |route: &Route| {
-        let mut matching = state.config.extensions().steps.matching(&route.receiver, labels);
-        let is_explicit = |per: Per| per == Per::Alert;
-        matching.next().is_some_and(|first| is_explicit(first.per))
-            && matching.all(|other| is_explicit(other.per))
-    };
-    let routes = old.routes.iter().map(|id| state.config.tree.route(*id));
-    routes.filter(|route| !is_per_alert(route)).find_map(|route| {
-        let members = state.members(state.groups.look_up(route, labels)?);
-        let replaces = |new: &&Entry| {
-            window(route, end.at).contains(&new.start())
-                && !new.alert.is_resolved(state.now.wall)
-                && new.mark != Mark::Suppressed
-                && new.alert.labels.get("alertname") == labels.get("alertname")
-        };
-        let candidates = members.iter().map(|id| state.alert(*id)).filter(replaces);
-        candidates.max_by_key(|new| (new.start(), new.fingerprint))
+/// Returns why a copy ends with an alert, if that is its original and is over.
+fn end_cause(state: &StateRef<'_>, copy: &PageAlert, entry: &Entry) -> Option<PageEndCause> {
+    let original = copy.original.filter(|original| original.hash == entry.nflog_hash)?;
+    let end = End::of(&entry.alert, state.now.wall)?;
+    // This member may lag behind the one that has made the copy, and have an earlier firing.
+    match end.cause {
+        _ if end.seen_at < original.fired_at => None,
+        Cause::Expired => copy.follows_original.then_some(PageEndCause::OriginalExpired),
+        Cause::Resolved | Cause::Restarted | Cause::Released => {
+            Some(PageEndCause::OriginalResolved)
+        }
+    }
+}
+
+/// Returns the copy with this hash and the stored original that it follows.
+fn followed<'a>(cx: &'a Context<'_>, hash: u64) -> Option<(&'a PageAlert, AlertId)> {
+    let copy = cx.records.hand_pages().alert(hash).filter(|copy| copy.follows_original)?;
+    let original = copy.original?;
+    Some((copy, cx.state.alerts.find_hashed(original.fingerprint, original.hash)?))
+}
+
+/// Returns whether an alert is a copy whose original has resolved. It sends no step until that
+/// fires again, or a flush ends the copy.
+#[inline]
+pub(crate) fn has_resolved_original(cx: &Context<'_>, hash: u64) -> bool {
+    followed(cx, hash).is_some_and(|(copy, id)| {
+        end_cause(&cx.state, copy, cx.state.alert(id)).is_some() && !cx.state.is_kept_by_peer(id)
     })
 }
 
-/// Lets the copy of a copy end with the sender's alert.
-pub(super) fn trace_original(records: &OnCallStore, copy: &mut PageAlert) {
-    let of_sender = copy.original.and_then(|Original { hash, .. }| {
-        let page = records.hand_pages().of_alert(hash)?;
-        page.alerts.iter().find(|alert| alert.hash == hash)?.original
-    });
-    copy.original = of_sender.or(copy.original);
+/// Returns whether an alert is a copy whose acknowledgement has run out, and whose original is
+/// muted. It pages again when that mute ends.
+#[inline]
+pub(crate) fn is_muted(cx: &Context<'_>, hash: u64) -> bool {
+    let now = cx.state.now.wall;
+    let Some((_, id)) = followed(cx, hash) else { return false };
+    let page = cx.records.hand_pages().of_alert(hash).expect("the copy has a page");
+    matches!(cx.records.answer(page, hash, now), Answer::AnsweredUntil(at) if at <= now)
+        && cx.state.is_muted_everywhere(id)
 }
 
-/// Takes back the end of a copy if its original has expired only at a peer, and has fired here
-/// throughout.
-pub(super) fn refute_expiry(state: &StateRef<'_>, copy: &mut PageAlert) {
+/// Gives the copy of a page's alert the sender's alert as its original, and the same kind of end.
+pub(super) fn trace_original(records: &OnCallStore, copy: &mut PageAlert) {
+    if let Some(copied) = copy.original.and_then(|own| records.hand_pages().alert(own.hash)) {
+        copy.original = copied.original.or(copy.original);
+        copy.follows_original = copied.follows_original;
+    }
+}
+
+/// Compares a copy that follows its original with this member's alerts. If the original has fired
+/// throughout, that takes back its expiry at a peer. If no member has it, the copy ends.
+pub(super) fn check_original(state: &StateRef<'_>, copy: &mut PageAlert) {
     let now = state.now.wall;
-    let expiry = copy.end().filter(|end| end.cause == PageEndCause::OriginalExpired);
-    let Some((ended_at, original)) = expiry.map(|end| end.at).zip(copy.original) else { return };
-    let has_fired_throughout = |entry: &Entry| {
-        !entry.alert.is_resolved(now)
-            && !entry.restored.is_unconfirmed
-            && entry.start() <= original.fired_at
-    };
-    let is_raised = super::stored(state, copy).is_some_and(|own| !own.alert.is_resolved(now));
+    let Some(original) = copy.original.filter(|_| copy.follows_original) else { return };
     let found = state.alerts.find_hashed(original.fingerprint, original.hash);
-    if is_raised && found.is_some_and(|id| has_fired_throughout(state.alert(id))) {
-        copy.original = Some(Original { fired_at: now.max(next(ended_at)), ..original });
+    let found = found.map(|id| state.alert(id));
+    let fires = |entry: &Entry| !entry.alert.is_resolved(now);
+    let age = now.since(original.fired_at);
+    match (copy.end(), found) {
+        (Some(PageEnd { at, cause: PageEndCause::OriginalExpired }), Some(entry))
+            if fires(entry)
+                && !entry.restored.is_unconfirmed
+                && entry.start() <= original.fired_at
+                && super::stored(state, copy).is_some_and(fires) =>
+        {
+            copy.original = Some(Original { fired_at: now.max(next(*at)), ..original });
+        }
+        (None, Some(entry))
+            if age > ORIGINAL_MISSING_MAX / 2 && fires(entry) && !entry.is_stale(now) =>
+        {
+            copy.original = Some(Original { fired_at: now, ..original });
+        }
+        (None, None)
+            if age > ORIGINAL_MISSING_MAX
+                && state.downtime.awaits_posts_until() <= state.now.instant =>
+        {
+            copy.recorded_end = Some(PageEnd { at: now, cause: PageEndCause::OriginalExpired });
+        }
+        _ => {}
     }
 }

@@ -6,12 +6,12 @@ use alloc::{
 };
 use core::time::Duration;
 
-use campana_base::time::{Stamp, Timestamp, earliest};
+use campana_base::time::{Stamp, Timestamp, earliest_of};
 use campana_model::{
     alert::AlertBatch,
     on_call::{
         HandPage, OnCallStore,
-        hand_page::{Answer, PageAlert, PageEnd, PageEndCause, UNANSWERED_MAX},
+        hand_page::{PageAlert, PageEnd},
         record::{Id, ON_CALL_RETENTION},
     },
 };
@@ -83,19 +83,19 @@ impl PageMonitor {
         let mut page = HandPage::clone(&old);
         let mut next_at = None;
         for alert in &mut page.alerts {
-            copies::refute_expiry(state, alert);
-            let (ends_at, cause) = match records.answer(&old, alert.hash, now) {
-                Answer::AnsweredUntil(at) => (at, PageEndCause::AcknowledgementRanOut),
-                Answer::UnansweredSince(at) => (at + UNANSWERED_MAX, PageEndCause::Unanswered),
-            };
-            if alert.end().is_none() && ends_at <= now {
+            copies::check_original(state, alert);
+            let timed_end = records.timed_end(&old, alert, now);
+            let ends_at = timed_end.as_ref().map(|(at, _)| *at);
+            if let Some((_, cause)) =
+                timed_end.filter(|(at, _)| alert.end().is_none() && *at <= now)
+            {
                 alert.recorded_end = Some(PageEnd { at: now, cause });
             }
             if alert.end().is_some() {
                 resolve(state, alert, posts);
             } else {
                 let renew_at = raise(state, alert, old.created_at, posts);
-                next_at = earliest(next_at, Some(renew_at.min(ends_at)));
+                next_at = earliest_of([next_at, Some(renew_at), ends_at]);
             }
         }
         let expires_soon = || {

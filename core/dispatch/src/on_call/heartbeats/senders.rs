@@ -42,8 +42,13 @@ fn failures(records: &OnCallStore, name: &Arc<str>) -> Vec<Arc<SenderFailure>> {
     records.senders(name).flatten().cloned().collect()
 }
 
-pub(super) fn write_success(records: &mut OnCallStore, now: Timestamp, id: Id) {
+fn write_success(records: &mut OnCallStore, now: Timestamp, id: Id) {
     records.write(now, id, now + ON_CALL_RETENTION, Content::Sender(None));
+}
+
+/// Records that somebody has cleared a failure. Unlike a success, that ends its alert at once.
+pub(super) fn write_cleared(records: &mut OnCallStore, now: Timestamp, id: Id) {
+    records.write(now, id, now + ON_CALL_RETENTION, Content::SenderCleared);
 }
 
 fn renew(records: &mut OnCallStore, now: Timestamp, id: Id) {

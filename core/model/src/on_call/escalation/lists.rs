@@ -3,13 +3,15 @@
 //! Each step that pages a person starts a *run* of their list. The entries without a delay are that
 //! step itself, and each of the others is a step of its own. A run ends no earlier one, or a
 //! `repeat` that is shorter than a list would keep its last entry from ever falling due.
+//!
+//! A handoff starts a run for the successor, unless their list is running in another role.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{cmp::min, time::Duration};
 
 use campana_base::time::Timestamp;
 
-use super::{Count, DueStep, Schedule};
+use super::{Count, DueStep, Schedule, round::round_start};
 use crate::{
     alert::{Alert, firing::POST_SPREAD},
     on_call::{
@@ -17,6 +19,8 @@ use crate::{
         record::{Content, Id, ON_CALL_RETENTION},
     },
 };
+
+const NANOSECOND: Duration = Duration::from_nanos(1);
 
 /// The run of a contact list that an entry belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,9 +40,19 @@ pub struct LateList {
     end: Timestamp,
 }
 
+/// The run that a person takes with them into another role.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Continued {
+    /// When they have got that role.
+    pub(super) handoff_at: Timestamp,
+    /// The start of the run in their former role.
+    pub(super) start: Timestamp,
+}
+
 /// When a step starts the lists that it selects.
 pub(super) struct Run {
     hash: u64,
+    step: DueStep,
     /// `None` if the step pages nobody again, so that only a successor's list starts.
     start: Option<Timestamp>,
     /// The start of the alert's own count. What a receiver got before that is no entry of this run.
@@ -66,33 +80,37 @@ impl Run {
         });
         let inherited = count.inherited(escalation.per, own).map(|moved| moved.to + step.position);
         let start = requested.chain(inherited).fold(step.since + step.position, min);
-        Self { hash, start: (!is_passed).then_some(start), own, period: escalation.repeat }
+        let start = (!is_passed).then_some(start);
+        Self { hash, step: step.clone(), start, own, period: escalation.repeat }
     }
 
-    /// Returns the run of the first notification of the person whom `source` selects.
+    /// Returns the run of the first notification of the person whom a route's receiver selects.
     pub(super) fn of_first(
         schedule: &Schedule<'_>,
-        source: &str,
         (hash, alert): (u64, &Alert),
         (count, own): (Count, Timestamp),
+        step: &DueStep,
     ) -> Self {
+        let source = &step.receiver;
         let escalations = schedule.escalations.matching(source, &alert.labels);
         let per = escalations.map(|escalation| escalation.per).max().unwrap_or(Per::Replacement);
         let taken_over = count.start(per, own);
         let shared = schedule.shared_start(source, hash, (count, own));
         let start = taken_over.min(shared).max(count.passed_at.unwrap_or_default());
         let start = (!schedule.is_call_for_help(hash, own)).then_some(start);
-        Self { hash, start, own: shared, period: None }
+        Self { hash, step: step.clone(), start, own: shared, period: None }
+    }
+
+    /// Returns the last start of the step before a time, in this round or an earlier one.
+    fn start_before(&self, at: Timestamp) -> Option<Timestamp> {
+        let first = self.start? - (self.step.position - self.step.after);
+        (first < at).then(|| round_start(first, self.period, at - NANOSECOND))
     }
 
     /// Returns the starts that matter for an entry with a `delay`: that of the step, and those of
     /// the earlier rounds whose entry was due last and is due next.
-    fn starts(
-        &self,
-        step: &DueStep,
-        delay: Duration,
-        now: Timestamp,
-    ) -> impl Iterator<Item = Timestamp> {
+    fn starts(&self, delay: Duration, now: Timestamp) -> impl Iterator<Item = Timestamp> {
+        let step = &self.step;
         let rounds = self.start.filter(|start| *start <= now).zip(self.period);
         let earlier = rounds.into_iter().flat_map(move |(start, period)| {
             let count = |time: Duration| time.as_nanos() / period.as_nanos();
@@ -129,34 +147,65 @@ impl<'a> Schedule<'a> {
         is_late.then_some(LateList { name: list.name()?, start, end: start + list.last_delay() })
     }
 
-    /// Adds the later entries of the lists that a step selects.
-    pub(super) fn add_entries(&self, run: &Run, step: &DueStep, entries: &mut Vec<DueStep>) {
-        self.add_list(run, step, (&step.receiver, Duration::ZERO), None, entries);
+    /// Adds the later entries of the lists that the `runs` of an alert select to its `steps`.
+    pub(super) fn add_entries(&self, runs: &[Run], steps: &mut Vec<DueStep>) {
+        let mut entries = Vec::new();
+        for run in runs {
+            let continued = self.continued(run, runs);
+            self.add_list(run, (&run.step.receiver, Duration::ZERO), None, continued, &mut entries);
+            let Some(continued) = continued else { continue };
+            for step in steps.iter_mut().filter(|step| step.receiver == run.step.receiver) {
+                step.continued = (step.due_at <= continued.handoff_at).then_some(continued);
+            }
+        }
+        steps.append(&mut entries);
+    }
+
+    /// Returns the list that the person of a run has brought from one of the `other` runs.
+    fn continued(&self, run: &Run, others: &[Run]) -> Option<Continued> {
+        let (roster, since) = (self.roster(), run.step.since.min(run.own));
+        let handoff_at = roster.person_since(&run.step.receiver, since..self.now)?;
+        let list = roster.selection(&run.step.receiver, self.now)?;
+        let before = handoff_at - NANOSECOND;
+        let starts = others.iter().filter_map(|other| {
+            let former = &other.step.receiver;
+            roster.selection(former, before).filter(|own| own.is_same(&list))?;
+            let start = other.start_before(handoff_at)?;
+            Some(start).max(roster.person_since(former, since..before))
+        });
+        let start = starts.max().max(self.records.list_start(run.hash, &list))?;
+        (start < handoff_at && handoff_at <= start + list.last_delay())
+            .then_some(Continued { handoff_at, start })
     }
 
     /// Adds the entries of the list that a receiver selects, which itself is due after an `offset`.
-    /// `handoff` is the start that a later change of the person gives the run.
+    /// `handoff` is the start that a later change of the person gives the run, unless their list is
+    /// `continued`.
     fn add_list(
         &self,
         run: &Run,
-        step: &DueStep,
         (receiver, offset): (&str, Duration),
         handoff: Option<Timestamp>,
+        continued: Option<Continued>,
         entries: &mut Vec<DueStep>,
     ) {
-        let roster = self.roster();
+        let (roster, step) = (self.roster(), &run.step);
         let at = run.start.map_or(self.now, |start| self.now.max(start + offset));
         let Some(list) = roster.selection(receiver, at) else { return };
         let changed_at = roster.person_since(receiver, step.since.min(run.own)..self.now);
         let changed_at = changed_at.max(self.records.list_start(run.hash, &list));
         let changed_at = changed_at.filter(|at| run.start.is_some() || *at > run.own);
         let handoff = handoff.max(changed_at.map(|at| at - offset));
+        let continue_list = |start| match continued {
+            Some(list) if start == list.handoff_at => list.start,
+            _ => start,
+        };
         for contact in list.contacts {
             let delay = offset + contact.after;
             if !delay.is_zero() {
-                let starts = run.starts(step, delay, self.now).map(Some);
+                let starts = run.starts(delay, self.now).map(Some);
                 let starts = starts.chain(run.start.is_none().then_some(None));
-                for start in starts.filter_map(|start| start.max(handoff)) {
+                for start in starts.filter_map(|start| start.max(handoff)).map(continue_list) {
                     entries.push(DueStep {
                         receiver: contact.receiver.clone(),
                         due_at: (start + delay).max(run.own.min(self.now)),
@@ -165,7 +214,7 @@ impl<'a> Schedule<'a> {
                     });
                 }
             }
-            self.add_list(run, step, (&contact.receiver, delay), handoff, entries);
+            self.add_list(run, (&contact.receiver, delay), handoff, continued, entries);
         }
     }
 

@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use campana_base::{cow_slab::Sorted, time::Timestamp};
 
-use super::HandPage;
+use super::{HandPage, PageAlert, PageEndCause, UNANSWERED_MAX};
 use crate::on_call::{Acknowledgement, OnCallStore, record::Id};
 
 /// All stored pages, open or not. Clones are cheap (copy-on-write).
@@ -22,7 +22,7 @@ pub struct HandPages {
 pub enum Answer {
     /// Nobody has answered since this time.
     UnansweredSince(Timestamp),
-    /// It is answered, and resolves at this time, which may have passed.
+    /// It is answered until this time, which may have passed.
     AnsweredUntil(Timestamp),
 }
 
@@ -75,6 +75,19 @@ impl HandPages {
         if self.is_empty() { None } else { self.get(self.by_alert.get(&hash)?) }
     }
 
+    /// Returns the alert of a page that has this hash.
+    #[inline]
+    pub fn alert(&self, hash: u64) -> Option<&PageAlert> {
+        self.of_alert(hash)?.alert(hash)
+    }
+
+    /// Returns whether the alert with this hash belongs to a page, and follows no original. Nothing
+    /// shows that it still matters, so `repeat_interval` does not repeat it.
+    #[inline]
+    pub fn is_timed(&self, hash: u64) -> bool {
+        self.alert(hash).is_some_and(|alert| !alert.follows_original)
+    }
+
     /// Returns the pages with an open copy of the alert that has this hash, oldest first.
     pub fn with_copy_of(&self, hash: u64) -> Vec<&Arc<HandPage>> {
         if self.by_original.is_empty() {
@@ -111,16 +124,35 @@ impl OnCallStore {
         }
     }
 
-    /// Returns whether the alert with this hash belongs to a page, and is answered. That outlasts
-    /// the acknowledgement, so that nothing pages between its end and the alert's.
+    /// Returns when and why an alert of a page ends by itself, unless it follows its original.
+    pub fn timed_end(
+        &self,
+        page: &HandPage,
+        alert: &PageAlert,
+        now: Timestamp,
+    ) -> Option<(Timestamp, PageEndCause)> {
+        (!alert.follows_original).then(|| match self.answer(page, alert.hash, now) {
+            Answer::AnsweredUntil(at) => (at, PageEndCause::AcknowledgementRanOut),
+            Answer::UnansweredSince(at) => (at + UNANSWERED_MAX, PageEndCause::Unanswered),
+        })
+    }
+
+    /// Returns whether the alert with this hash belongs to a page, and ends with the acknowledgement
+    /// that it has. That outlasts the acknowledgement, so that nothing pages between the two ends.
     #[inline]
-    pub fn is_answered_page(&self, hash: u64, now: Timestamp) -> bool {
-        let page = self.hand_pages().of_alert(hash);
+    pub fn is_answered_for_good(&self, hash: u64, now: Timestamp) -> bool {
+        let page = self.hand_pages().of_alert(hash).filter(|_| self.hand_pages().is_timed(hash));
         page.is_some_and(|page| matches!(self.answer(page, hash, now), Answer::AnsweredUntil(_)))
+    }
+
+    /// Returns whether the alert with this hash is acknowledged, or answered for good.
+    #[inline]
+    pub fn is_answered(&self, hash: u64, now: Timestamp) -> bool {
+        self.acknowledgements().covers(hash, now) || self.is_answered_for_good(hash, now)
     }
 
     /// Returns whether a page has an open alert that nobody has answered.
     pub fn is_unanswered(&self, page: &HandPage, now: Timestamp) -> bool {
-        page.open_alerts().any(|alert| !self.is_answered_page(alert.hash, now))
+        page.open_alerts().any(|alert| !self.is_answered(alert.hash, now))
     }
 }

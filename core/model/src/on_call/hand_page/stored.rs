@@ -32,8 +32,9 @@ impl PageAlert {
         serde_json::to_string(&Vec::from_iter(stored)).expect("plain data encodes")
     }
 
-    /// Returns `None` if the text is damaged or has no alert.
-    pub(in crate::on_call) fn decode_all(json: &str) -> Option<Vec<Self>> {
+    /// Returns `None` if the text is damaged or has no alert. `following` has the hashes of the
+    /// copies that follow their originals.
+    pub(in crate::on_call) fn decode_all(json: &str, following: &[u64]) -> Option<Vec<Self>> {
         let stored: Vec<StoredAlert> = serde_json::from_str(json).ok()?;
         let mut alerts = Vec::from_iter(stored.into_iter().map(|alert| Self {
             original: alert.original.map(|(hash, fingerprint, fired_at)| Original {
@@ -48,6 +49,9 @@ impl PageAlert {
                 alert.url.into(),
             )
         }));
+        for alert in &mut alerts {
+            alert.follows_original = alert.original.is_some() && following.contains(&alert.hash);
+        }
         alerts.sort_by_key(|alert| alert.hash);
         (!alerts.is_empty()).then_some(alerts)
     }

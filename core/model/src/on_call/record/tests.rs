@@ -167,6 +167,7 @@ fn the_failure_and_the_success_of_a_sender_are_read_and_written() {
     let content = read(kind, hash, &[("failed", 1), ("failed-again", 2)], &texts);
     assert_eq!(content, Content::Sender(Some(expected.into())));
     assert_eq!(read(kind, hash, &[], &[]), Content::Sender(None));
+    assert_eq!(read(kind, hash, &[("cleared", 1)], &[]), Content::SenderCleared);
 }
 
 #[test]
@@ -208,5 +209,16 @@ fn a_page_by_hand_is_read_and_written_with_each_kind_of_end() {
         assert_eq!((&*page.receiver, &*page.created_by, &*page.text), ("db", "ann", "help"));
         assert_eq!(page.alerts[0].original.map(|original| original.hash), Some(10));
         assert_eq!(page.end().map(|end| &end.cause), Some(&cause));
+        assert!(!page.alerts[0].follows_original);
+
+        let hash = format!("{:016x}", page.alerts[0].hash);
+        let texts = [&texts[..], &[("following", &*hash)]].concat();
+        let following = read("campana/page-by-hand", "-", &[("created", 1)], &texts);
+        let Content::HandPage(following) = following else { panic!("it is unreadable") };
+        assert!(following.alerts[0].follows_original);
+        assert_eq!(
+            [page.merge(&following), following.merge(&page)],
+            [(*following).clone(), (*following).clone()]
+        );
     }
 }

@@ -184,6 +184,7 @@ fn join(now: Timestamp, own: &Record, theirs: &Record, downtime: &Range<Timestam
             | Content::Override(_)
             | Content::Responder(_)
             | Content::Sender(_)
+            | Content::SenderCleared
             | Content::ShortenedSilence(_)
             | Content::Unknown,
             _,

@@ -139,7 +139,7 @@ pub(super) fn form(
                 div.acts { button.main type="submit" { (button.text) } }
                 p.soft {
                     "Stops repeats and escalation. New alerts and resolutions are still sent."
-                    @if firing.iter().any(|entry| is_page(&entry.alert.labels)) {
+                    @if firing.iter().any(|entry| cx.view.hand_pages().is_timed(entry.nflog_hash)) {
                         " A page by hand resolves when its acknowledgement runs out."
                     }
                 }

@@ -345,3 +345,32 @@ fn the_forecast_has_the_entries() {
     let page = super::responder::visible(&test.get(&format!("/alerts/{fingerprint}")));
     assert!(page.contains("ann/sms") && page.contains("ann/call"), "{page}");
 }
+
+#[test]
+fn a_running_list_continues_in_another_role_and_one_that_is_over_starts_again() {
+    for members in [1, 2] {
+        let mut test = firing(members, &[BACKUP]);
+        test.hand_to(630.0, "bob");
+        let ann_as_backup = "630 ann-push, 661 bob-push, 750 ann-sms, 930 ann-call";
+        test.assert_sent(HOUR, &format!("{ANN}, 601 bob-call, {ann_as_backup}"));
+    }
+    // Both lists run, and the two people swap their roles.
+    let mut test = firing(1, &[BACKUP, ("after: 10m", "after: 3m")]);
+    test.hand_to(200.0, "bob");
+    test.assert_sent(HOUR, "1 ann-push, 121 ann-sms, 181 bob-call, 241 bob-push, 301 ann-call");
+
+    let mut test = firing(1, &[BACKUP]);
+    test.hand_to(700.0, "bob");
+    let again = "700 ann-push, 700 bob-call, 760 bob-push, 820 ann-sms, 1000 ann-call";
+    test.assert_sent(HOUR, &format!("{ANN}, 601 bob-call, 661 bob-push, {again}"));
+}
+
+#[test]
+fn a_role_with_another_list_starts_that_one() {
+    let other = ("db, via: urgent, next: true", "db, via: other, next: true");
+    let lists = ("via: {urgent: [", "via: {other: [push, {after: 5m, receiver: push}], urgent: [");
+    let mut test = firing(1, &[BACKUP, other, lists]);
+    test.hand_to(630.0, "bob");
+    test.until(HOUR);
+    test.assert_delivered("bob-call", &[(630, "+A/a")]);
+}

@@ -164,60 +164,127 @@ fn a_copy_lasts_through_a_flap_between_two_flushes() {
 }
 
 #[test]
-fn a_copy_follows_a_replacement_unless_the_escalation_is_per_alert() {
-    let per_alert = ("matchers: [alertname=Steps],", "per: alert,");
-    for (edits, expected) in [(&[][..], "+20 -421"), (&[per_alert], "+20 -121")] {
-        let mut test = firing(1, edits);
-        test.page_at(20.0, 0, "vendor");
-        test.post_at(100.0, "A/a", 0.0, 100.0);
-        test.post_at(110.0, "A/b", 110.0, DAY);
-        test.post_at(400.0, "A/b", 110.0, 400.0);
-        test.until(HOUR);
-        assert_eq!(test.signs("vendor"), expected);
-    }
-}
-
-#[test]
-fn a_copy_follows_no_alert_that_fired_before_the_page() {
-    let mut test = firing(1, &[]);
-    test.post_at(5.0, "A/b", 5.0, DAY);
-    test.until(20.0);
-    let matchers = json!([{"name": "instance", "value": "a", "isRegex": false}]);
-    let body = json!({"matchers": matchers, "createdBy": "ann", "receiver": "vendor"});
-    assert_eq!(test.send(0, "POST", ESCALATE, &body.to_string()).0, 200);
-    test.post_at(40.0, "A/a", 0.0, 40.0);
-    test.until(HOUR);
-    assert_eq!(test.signs("vendor"), "+20 -61");
-}
-
-#[test]
-fn a_copy_follows_no_silenced_alert() {
+fn a_copy_follows_no_replacement() {
     let mut test = firing(1, &[]);
     test.page_at(20.0, 0, "vendor");
-    test.fleet.silence(0, "A", HOUR).expect("it is valid");
-    test.post_at(30.0, "A/b", 30.0, DAY);
-    test.post_at(40.0, "A/a", 0.0, 40.0);
-    test.until(1000.0);
-    assert_eq!(test.signs("vendor"), "+20 -61");
+    test.post_at(100.0, "A/a", 0.0, 100.0);
+    test.post_at(110.0, "A/b", 110.0, DAY);
+    test.until(HOUR);
+    assert_eq!(test.signs("vendor"), "+20 -121");
 }
 
 #[test]
-fn a_copy_outlasts_the_hold_of_a_single_post_but_not_an_expiry() {
-    // The asker acknowledges before the hold would begin, or during it.
-    for (name, acknowledged_at, expected) in
-        [("Steps", 30.0, "+20"), ("Steps", 400.0, "+20"), ("NoSteps", 30.0, "+20 -301")]
-    {
-        let mut test = firing(1, &[]);
-        test.post_untimed(0.0, &[0], &format!("{name}/a"));
-        test.until(20.0);
-        let matchers = json!([{"name": "alertname", "value": name, "isRegex": false}]);
-        let body = json!({"matchers": matchers, "createdBy": "ann", "receiver": "vendor"});
-        assert_eq!(test.send(0, "POST", ESCALATE, &body.to_string()).0, 200);
-        test.select_at(acknowledged_at, ACKNOWLEDGE, "ann", ("alertname", ".*Steps"));
+fn a_copy_sends_no_step_while_its_original_is_resolved() {
+    let rare_flushes = [("group_interval: 60s", "group_interval: 30m")];
+    for (fires_again, expected) in [(false, ""), (true, "+500")] {
+        let mut test = firing(1, &rare_flushes);
+        test.page_at(20.0, 0, "dba");
+        test.post_at(100.0, "A/a", 0.0, 100.0);
+        if fires_again {
+            test.post_at(500.0, "A/a", 500.0, DAY);
+        }
         test.until(HOUR);
-        assert!(test.alerts("chat").contains(&format!("-{name}/a")));
-        assert_eq!(test.signs("vendor"), expected, "{name} {acknowledged_at}");
+        assert_eq!(test.signs("backup"), expected);
     }
+}
+
+#[test]
+fn a_copy_pages_again_after_its_acknowledgement_and_has_no_end_after_a_day() {
+    let slow = ("60s}", "10m, repeat_interval: 30d}");
+    for restarts in [false, true] {
+        let mut test = firing(1, &[slow]);
+        test.page_at(20.0, 0, "network");
+        test.select_at(30.0, ACKNOWLEDGE, "max", ANY_PAGE);
+        if restarts {
+            test.until(100.0);
+            test.kill(0);
+            test.start(0);
+        }
+        assert_eq!(test.pages_at(HOUR, 0), ["answered"]);
+        assert_eq!(test.pages_at(2.0 * DAY, 0), ["unanswered"]);
+        assert_eq!(test.signs("max"), "+20 +3630");
+    }
+}
+
+#[test]
+fn a_copy_whose_original_is_muted_pages_again_only_after_that_mute() {
+    let steps = ("{receiver: dba, matchers: [severity=warning],", "{receiver: network,");
+    let mut test = firing(1, &[steps, ("60s}", "60s, repeat_interval: 90m}")]);
+    test.page_at(20.0, 0, "network");
+    test.select_at(30.0, ACKNOWLEDGE, "max", ANY_PAGE);
+    test.until(3620.0);
+    test.fleet.silence(0, "A", HOUR + 30.0).expect("it is valid");
+    test.until(2.0 * HOUR + 1000.0);
+    assert_eq!(["max", "backup"].map(|name| test.signs(name)), ["+20 +7280", "+7580"]);
+}
+
+#[test]
+fn the_copy_of_a_single_post_ends_only_if_that_is_resolved_or_by_its_own_time() {
+    let repeats = [("60s}", "60s, repeat_interval: 10m}")];
+    // The asker acknowledges before the hold would begin, or during it.
+    for (name, acknowledged_at) in [("Steps", 10.0), ("Steps", 400.0), ("NoSteps", 10.0)] {
+        for (is_resolved, expected) in [(false, "+200 -3800"), (true, "+200 -301")] {
+            let mut test = firing(1, &repeats);
+            let alert = format!("{name}/a");
+            test.post_untimed(0.0, &[0], &alert);
+            let acknowledge = |test: &mut Test| {
+                test.select_at(acknowledged_at, ACKNOWLEDGE, "ann", ("alertname", ".*Steps"));
+            };
+            if acknowledged_at < 200.0 {
+                acknowledge(&mut test);
+            }
+            test.until(200.0);
+            let matchers = json!([{"name": "alertname", "value": name, "isRegex": false}]);
+            let body = json!({"matchers": matchers, "createdBy": "ann", "receiver": "vendor"});
+            assert_eq!(test.send(0, "POST", ESCALATE, &body.to_string()).0, 200);
+            test.select_at(200.5, ACKNOWLEDGE, "kim", ANY_PAGE);
+            if is_resolved {
+                test.post_at(250.0, &alert, 0.0, 250.0);
+            } else if acknowledged_at > 200.0 {
+                acknowledge(&mut test);
+            }
+            test.until(2.0 * HOUR);
+            assert!(test.alerts("chat").contains(&format!("-{alert}")));
+            assert_eq!(test.signs("vendor"), expected, "{name} {acknowledged_at}");
+        }
+    }
+}
+
+#[test]
+fn the_copy_of_an_alert_that_is_posted_repeatedly_without_an_end_expires_with_it() {
+    let mut test = Test::new(1, &config("", ""), &[]);
+    test.load(&[]);
+    test.post_untimed(0.0, &[0], "A/a");
+    test.post_untimed(60.0, &[0], "A/a");
+    test.page_at(70.0, 0, "vendor");
+    test.until(HOUR);
+    assert_eq!(test.signs("vendor"), "+70 -361");
+}
+
+#[test]
+fn only_the_rounds_of_an_escalation_repeat_a_text() {
+    let repeats = ("60s}", "60s, repeat_interval: 10m}");
+    let rounds = ("escalations:", "escalations:\n- {receiver: vendor, repeat: 25m}");
+    for (edits, expected) in [(&[repeats][..], "+20"), (&[repeats, rounds], "+20 +1520 +3020")] {
+        let mut test = firing(1, edits);
+        test.page_text_at(20.0, 0, "vendor", "help");
+        test.page_text_at(20.0, 0, "dba", "help");
+        test.until(HOUR);
+        assert_eq!(["vendor", "backup"].map(|name| test.signs(name)), [expected, "+320"]);
+    }
+}
+
+#[test]
+#[ignore = "needs an optimized build"]
+fn a_copy_ends_an_hour_after_the_last_member_has_lost_its_original() {
+    let mut test = firing(2, &[]);
+    test.page_at(20.0, 0, "vendor");
+    test.replace_at(30.0, 1);
+    assert_eq!(test.pages_at(2.0 * HOUR, 1), ["unanswered"]);
+    assert_eq!(test.signs("vendor"), "+20");
+    test.kill(0);
+    assert_eq!(test.pages_at(3.1 * HOUR, 1), [""; 0]);
+    assert_eq!(test.alerts("vendor"), [FIRING, RESOLVED]);
 }
 
 #[test]

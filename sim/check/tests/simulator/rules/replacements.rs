@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{DAY, HOUR, Test, escalation::escalating};
+use super::{DAY, HOUR, Test, escalation::escalating, responds};
 
 const STEPS: &str = "[{after: 15m, receiver: phone}]";
 
@@ -27,10 +27,10 @@ fn first_step(test: &Test) -> Option<u64> {
 
 #[test]
 #[ignore = "needs an optimized build"]
-fn the_timer_continues_if_the_start_is_within_a_group_interval_of_the_end() {
+fn the_timer_continues_if_the_start_is_near_the_end_and_before_the_flush_that_sees_it() {
     for members in [1, 3] {
         for (start, step_at) in
-            [(500.0, 1441), (535.0, 901), (590.0, 901), (645.0, 901), (660.0, 1561)]
+            [(500.0, 1441), (535.0, 901), (590.0, 901), (599.0, 901), (605.0, 1506)]
         {
             let test = replaced(members, &escalating("", "", STEPS), "A/b", start, |_| {});
             assert_eq!(first_step(&test), Some(step_at), "{members} members, start at {start}");
@@ -69,4 +69,33 @@ fn a_warning_does_not_take_its_age_into_the_steps_of_a_critical_alert() {
     test.post_labels(0, &labels("critical"), 590.0, DAY);
     test.until(HOUR);
     assert_eq!(first_step(&test), Some(1501));
+}
+
+#[test]
+fn a_flush_that_has_seen_the_end_stops_the_timer_even_if_the_alert_stays_in_its_group() {
+    let config = escalating("", "", STEPS);
+    let fail: fn(&mut Test) = |test| test.set("pager", responds(503, None, 0.0));
+    assert_eq!(first_step(&replaced(1, &config, "A/b", 599.0, fail)), Some(901));
+    assert_eq!(first_step(&replaced(1, &config, "A/b", 605.0, fail)), Some(1561));
+}
+
+#[test]
+fn the_flush_of_another_route_does_not_keep_the_timer_from_an_alert_that_has_started_by_then() {
+    let routes = "group_wait: 1s, routes: [{receiver: lead, continue: true, group_wait: 0s}, {}]";
+    let config = escalating("", "", STEPS).replace("group_wait: 1s", routes);
+    assert_eq!(first_step(&replaced(1, &config, "A/b", 595.0, |_| {})), Some(901));
+}
+
+#[test]
+fn an_acknowledgement_ends_a_chain_of_replacements() {
+    let mut test = Test::new(1, &escalating("", "", STEPS), &[]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.post_at(590.0, "A/a", 0.0, 590.0);
+    test.post_at(590.0, "A/b", 590.0, DAY);
+    test.until(610.0);
+    test.acknowledge(0, "8h");
+    test.post_at(620.0, "A/b", 590.0, 620.0);
+    test.post_at(630.0, "A/c", 630.0, DAY);
+    test.until(HOUR);
+    assert_eq!(first_step(&test), Some(1561));
 }

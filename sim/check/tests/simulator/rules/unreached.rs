@@ -6,13 +6,13 @@ use super::{
     responds,
 };
 
-const ANN: [&str; 3] = ["ann-push", "ann-sms", "ann-call"];
+pub(super) const ANN: [&str; 3] = ["ann-push", "ann-sms", "ann-call"];
 const PLAIN: Edit = ("db, via: urgent}}", "db, via: push}}");
-const ON_FAILURE: Edit =
+pub(super) const ON_FAILURE: Edit =
     ("db, via: urgent}}", "db, via: urgent}, on_failure: {receiver: boss, after: 1m}}");
 
 /// Posts `A/a` while some hosts fail.
-fn failing(members: u32, edits: &[Edit], hosts: &[&str]) -> Test {
+pub(super) fn failing(members: u32, edits: &[Edit], hosts: &[&str]) -> Test {
     let mut test = started(members, edits);
     test.break_hosts(hosts);
     test.post_at(0.0, "A/a", 0.0, DAY);
@@ -30,15 +30,6 @@ fn the_fallback_gets_the_alert_five_minutes_after_the_final_entry_and_then_its_r
         assert_eq!(test.alerts("everyone"), ["+A/a", "-A/a"]);
     }
     failing(1, &[PLAIN], &ANN).assert_sent(HOUR, "301 everyone");
-}
-
-#[test]
-fn an_alert_that_resolves_unseen_reaches_the_fallback_once() {
-    let mut test = failing(1, &[], &ANN);
-    test.post_at(30.0, "A/a", 0.0, 30.0);
-    test.until(3.0 * HOUR);
-    assert_eq!(test.alerts("everyone"), ["+A/a", "-A/a"]);
-    assert_eq!(test.delivered("everyone")[0].0, 601);
 }
 
 #[test]
@@ -162,12 +153,17 @@ fn one_working_channel_wakes_nobody_else_even_when_the_other_pages_are_old() {
 }
 
 #[test]
-fn a_channel_that_another_route_reaches_counts_too() {
+fn a_channel_that_another_route_reaches_does_not_count() {
     let second = (
         "- {name: backup,",
         "- {name: second, on_call: {schedule: db, via: call}}\n- {name: backup,",
     );
-    failing(1, &[PLAIN, TWIN, second], &["ann-push"]).assert_sent(HOUR, "40 ann-call");
+    failing(1, &[PLAIN, TWIN, second], &["ann-push"])
+        .assert_sent(HOUR, "40 ann-call, 301 everyone");
+    let on_failure =
+        ("db, via: push}}", "db, via: push}, on_failure: {receiver: boss, after: 1m}}");
+    let mut test = failing(1, &[PLAIN, on_failure, TWIN, second], &["ann-push"]);
+    test.assert_sent(HOUR, "40 ann-call, 61 boss");
 }
 
 #[test]

@@ -13,28 +13,31 @@ use campana_base::{
     id::AlertId,
     time::{Instant, Stamp, rfc3339::write_millis},
 };
-use campana_config::{Config, OnFailure, Receiver};
+use campana_config::{Config, Receiver};
 use campana_integrations::NotificationAlert;
 use campana_labels::Labels;
 use campana_model::{
-    digest_key::{digest_key, digest_labels},
-    nflog::Key,
+    digest_key::{PERSON_ON_CALL, digest_labels},
+    nflog::{Key, hashes::sorted},
     on_call::Reach,
+    route::Route,
 };
 
 use crate::{context::Context, dispatcher, notification_log::Cause};
 
-/// The alerts that a fallback receiver gets in place of another receiver.
+/// The alerts that a fallback receiver gets in place of other receivers.
 #[derive(Debug)]
 pub(super) struct Digest {
-    /// The receiver that it replaces.
+    /// The receivers that it replaces, ascending. Only the fallback of schedules has several.
+    pub(super) replaced: Vec<Arc<str>>,
+    /// The name by which it calls them.
     pub(super) failed: Arc<str>,
     pub(super) group_key: Arc<str>,
     /// The fallback receiver.
     pub(super) receiver: Arc<str>,
     /// The receivers that the fallback's `on_call` key can select.
     pub(super) channels: Reach,
-    /// Those of the replaced receiver. If it has any, their failures count instead of its own.
+    /// Those of the replaced receivers. If they have any, only their failures count.
     pub(super) watched: Reach,
     /// The digests that can go to those people: the fallback receiver by the group key.
     pub(super) feeders: BTreeMap<Arc<str>, Arc<str>>,
@@ -48,6 +51,17 @@ pub(super) struct Digest {
     pub(super) hashes: BTreeSet<u64>,
     /// The alerts that joined and are still pending at the replaced receiver.
     pub(super) forwarded: BTreeSet<u64>,
+    /// The people whom each member has not reached, as far as this process has seen that.
+    pub(super) unreached: BTreeMap<u64, Vec<Unreached>>,
+}
+
+/// A person who lacks an alert.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Unreached {
+    /// Their name, or in a gap of the schedule that of the receiver in their place.
+    pub(super) person: Arc<str>,
+    /// One of the receivers at which it is pending.
+    pub(super) channel: Arc<str>,
 }
 
 /// The keys of a digest.
@@ -62,16 +76,18 @@ impl Digest {
     pub(super) fn new(
         now: Instant,
         config: &Config,
-        failed: &Arc<str>,
-        on_failure: &OnFailure,
+        (group_key, failed): (Arc<str>, &str),
+        replaced: &[&Receiver],
     ) -> Self {
         let schedules = &config.extensions().schedules;
+        let on_failure = replaced[0].on_failure.as_ref().expect("it has a digest");
         Self {
-            failed: failed.clone(),
-            group_key: digest_key(failed).into(),
+            replaced: sorted(replaced.iter().map(|receiver| receiver.name.clone()).collect()),
+            failed: failed.into(),
+            group_key,
             receiver: on_failure.receiver.clone(),
             channels: schedules.reach([&*on_failure.receiver]),
-            watched: schedules.reach([&**failed]),
+            watched: schedules.reach(replaced.iter().map(|receiver| &*receiver.name)),
             feeders: BTreeMap::new(),
             after: on_failure.after,
             is_default: on_failure.is_default,
@@ -79,7 +95,12 @@ impl Digest {
             members: Vec::new(),
             hashes: BTreeSet::new(),
             forwarded: BTreeSet::new(),
+            unreached: BTreeMap::new(),
         }
+    }
+
+    pub(super) fn replaces(&self, receiver: &Arc<str>) -> bool {
+        self.replaced.binary_search(receiver).is_ok()
     }
 
     /// Returns the first channels of the person whom the fallback selects now, and itself.
@@ -135,28 +156,34 @@ impl Digest {
             });
         }
         unmuted.retain(|id| !self.is_muted(cx, Some(receiver), *id));
-        cx.state.copy(&unmuted).iter().cloned().map(self.marker(cx)).collect()
+        let mut marker = self.marker(cx);
+        let mark = |copy: &NotificationAlert| {
+            marker(copy.clone(), self.unreached.get(&copy.hash).map_or(&[], |people| people))
+        };
+        cx.state.copy(&unmuted).iter().map(mark).collect()
     }
 
-    /// Returns the function that adds the digest's label and its reason to an alert.
-    pub(super) fn marker(
-        &self,
-        cx: &Context<'_>,
-    ) -> impl Fn(NotificationAlert) -> NotificationAlert + use<> {
-        let reason = self.reason(cx);
+    /// Returns the function that adds the digest's label and its reason to an alert, given the people
+    /// who lack it.
+    pub(super) fn marker<'a>(
+        &'a self,
+        cx: &'a Context<'_>,
+    ) -> impl FnMut(NotificationAlert, &'a [Unreached]) -> NotificationAlert {
         let labels = digest_labels(&self.failed);
-        move |mut copy: NotificationAlert| {
+        let mut reasons = BTreeMap::new();
+        move |mut copy, people| {
+            let reason = reasons.entry(people).or_insert_with(|| self.reason(cx, people));
             let alert = &mut copy.alert;
             alert.labels = Labels::from_pairs(alert.labels.iter().chain(labels.iter()));
             alert.annotations =
-                Labels::from_pairs(alert.annotations.iter().chain([("undelivered", &*reason)]));
+                Labels::from_pairs(alert.annotations.iter().chain([("undelivered", &**reason)]));
             copy
         }
     }
 
     /// Marks the forwarded alerts that are muted as unconfirmed. If their pages are still
     /// undelivered after the mute, they are forwarded again. The pages of muted alerts that have
-    /// resolved end.
+    /// resolved end, and so do those that the fallback now [declines](Self::declines).
     pub(super) fn reopen_muted(&self, cx: &mut Context<'_>, keys: &[Key]) {
         let now = cx.state.now.wall;
         let mut firing = Vec::new();
@@ -165,7 +192,7 @@ impl Digest {
             let entry = cx.state.alert(id);
             let hash = entry.nflog_hash;
             if entry.alert.is_resolved(now) {
-                if self.is_muted(cx, None, id) {
+                if self.declines(cx, hash, &entry.alert) || self.is_muted(cx, None, id) {
                     resolved.push(hash);
                 }
             } else if self.forwarded.contains(&hash) && self.is_muted(cx, None, id) {
@@ -180,30 +207,53 @@ impl Digest {
         }
     }
 
-    /// Returns whether a member is muted for a receiver. The time intervals are those of the route
-    /// that has the replaced receiver.
+    /// Returns whether a member is muted for a receiver. The time intervals are those of the routes
+    /// that have a replaced receiver, or else of the first.
     fn is_muted(&self, cx: &mut Context<'_>, to: Option<&Receiver>, id: AlertId) -> bool {
         let config = cx.state.config;
         let now = cx.state.now.wall;
-        let mut routes = cx.state.alert(id).routes.iter().map(|route| config.tree.route(*route));
-        let own = routes.clone().find(|route| route.receiver == self.failed);
-        let Some(route) = own.or_else(|| routes.next()) else { return true };
+        let routes = cx.state.alert(id).routes.iter().map(|route| config.tree.route(*route));
+        let is_own = |route: &&Route| {
+            let mut steps = config.extensions().steps.named(&route.receiver).iter();
+            self.replaces(&route.receiver) || steps.any(|step| self.replaces(step))
+        };
+        let mut own = routes.clone().filter(is_own);
+        let active = own.clone().find(|route| config.muted_by(route, now).is_empty());
+        let Some(route) = active.or(own.next()).or(routes.clone().next()) else { return true };
         dispatcher::mute(&mut cx.state, cx.log, &self.group_key, to, route, now, [id].into())
             .alerts
             .is_empty()
     }
 
-    /// Returns the text that explains the digest to its recipient.
-    fn reason(&self, cx: &Context<'_>) -> String {
-        let name = &self.failed;
-        let mut receivers = cx.schedule().roster().selected(name, cx.state.now.wall).chain([name]);
-        let Some((since, error)) = receivers.find_map(|receiver| cx.health.failure(receiver))
-        else {
-            return format!("{name} was failing temporarily, so you were notified instead");
+    /// Returns the text that explains an alert to the digest's recipient.
+    fn reason(&self, cx: &Context<'_>, people: &[Unreached]) -> String {
+        let failure = |receiver: &Arc<str>| {
+            let (since, error) = cx.health.failure(receiver)?;
+            let mut time = String::new();
+            write_millis(&mut time, Stamp::utc(since));
+            // The fallback has other readers than the settings of the failed receiver.
+            Some((
+                format!("{receiver} has been failing since {time}"),
+                cx.state.config.public_error(error),
+            ))
         };
-        // The fallback has other readers than the settings of the failed receiver.
-        let (mut time, error) = (String::new(), cx.state.config.public_error(error));
-        write_millis(&mut time, Stamp::utc(since));
-        format!("{name} has been failing since {time}, so you are notified instead: {error}")
+        let name = &self.failed;
+        if self.watched.is_empty() {
+            return match failure(name) {
+                Some((failing, error)) => {
+                    format!("{failing}, so you are notified instead: {error}")
+                }
+                None => format!("{name} was failing temporarily, so you were notified instead"),
+            };
+        }
+        let names = sorted(people.iter().map(|unreached| &*unreached.person).collect());
+        let who = match names.split_last() {
+            None => format!("{PERSON_ON_CALL} was"),
+            Some((only, [])) => format!("{only} was"),
+            Some((last, others)) => format!("{} and {last} were", others.join(", ")),
+        };
+        let cause = people.iter().find_map(|unreached| failure(&unreached.channel));
+        let cause = cause.map_or_default(|(failing, error)| format!("; {failing}: {error}"));
+        format!("{who} not reached, so you are notified instead{cause}")
     }
 }

@@ -5,12 +5,12 @@
 
 use alloc::vec::Vec;
 
-use campana_base::time::{Instant, earliest};
+use campana_base::time::{Instant, Timestamp, earliest};
 use campana_model::nflog::Key;
 
 use super::{
     digest::{Digest, Keys},
-    overdue::{Overdue, was_delivered},
+    overdue::{Need, Overdue, was_delivered},
 };
 use crate::{
     context::Context, notification_log::Cause, notifier::facts::messages::is_acknowledged,
@@ -21,7 +21,7 @@ pub(super) fn make_pending(
     cx: &mut Context<'_>,
     digest: &Digest,
     keys: &Keys,
-    overdue: &Overdue<'_>,
+    overdue: &Overdue,
 ) -> Option<Instant> {
     let now = cx.state.now;
     let later = digest.later_receivers(cx);
@@ -29,7 +29,9 @@ pub(super) fn make_pending(
     for id in digest.members.iter().take_while(|_| !later.is_empty()) {
         let entry = cx.state.alert(*id);
         let hash = entry.nflog_hash;
-        let Some(since) = overdue.unreached_since(cx, digest, entry) else { continue };
+        let Some(Need { since, .. }) = overdue.need(cx, digest, entry, Timestamp::EPOCH) else {
+            continue;
+        };
         let has_got = |key: &Key| {
             cx.log.get(key).is_some_and(|own| own.fires(hash) && own.sent_at(hash) >= since)
         };

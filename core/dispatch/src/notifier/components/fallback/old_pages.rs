@@ -1,12 +1,16 @@
 //! The fallback receivers of pages that have left their group or digest, or must change hands.
 
-use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, vec::Vec};
 
 use campana_base::time::Timestamp;
 use campana_labels::Labels;
 use campana_model::{digest_key::digest_labels, nflog::Key};
 
-use super::{Fallbacks, digest::Digest};
+use super::{
+    Fallbacks,
+    digest::{Digest, Unreached},
+    people::List,
+};
 use crate::{
     context::Context,
     notification_log::{OldPage, Origin, Stage},
@@ -38,15 +42,20 @@ impl Fallbacks {
         cx: &Context<'_>,
         page: &OldPage,
     ) -> Option<(Timestamp, Vec<OldPage>)> {
-        let is_needed = |(digest, on_call): &(&Digest, Option<Arc<str>>)| {
-            on_call.as_ref().is_none_or(|on_call| {
-                let firing = &Firing::of_copy(cx, &page.copy);
-                !digest.is_needless(cx, (firing, &page.copy.alert), on_call, &page.key)
-            })
-        };
-        let digests = self.replacing(cx, &page.key).into_iter().filter(is_needed);
-        let digests = Vec::from_iter(digests.map(|(digest, _)| digest));
-        let after = digests.iter().map(|digest| digest.after).min()?;
+        let firing = (&Firing::of_copy(cx, &page.copy), &page.copy.alert);
+        let pending = cx.log.share_pending();
+        let mut needed = Vec::new();
+        for (digest, lists) in self.replacing(cx, &page.key) {
+            let from =
+                |list| Some((digest.needed_from(cx, &pending, firing, (list, page.since))?, list));
+            let (starts, lacking): (Vec<_>, Vec<_>) = lists.iter().filter_map(from).unzip();
+            if lists.is_empty() || !lacking.is_empty() {
+                let start = starts.into_iter().min().unwrap_or_default().max(page.since);
+                let people = Vec::from_iter(lacking.iter().map(|list| list.unreached(cx)));
+                needed.push((digest, start + digest.after, people));
+            }
+        }
+        let since = needed.iter().map(|(_, due_at, _)| *due_at).min()?;
         // The failed receipts were another receiver's, so the fallback gets its own attempts.
         let origin = match page.origin {
             Origin::Outage { .. } => page.origin,
@@ -54,9 +63,9 @@ impl Fallbacks {
                 Origin::Outage { old_at: cx.state.now.wall, was_peer_unreachable: false }
             }
         };
-        let page = OldPage { origin, stage: Stage::Due, since: page.since + after, ..page.clone() };
-        let copies = digests.into_iter().flat_map(|digest| {
-            let copy = labelled(cx, digest, &page);
+        let page = OldPage { origin, stage: Stage::Due, since, ..page.clone() };
+        let copies = needed.into_iter().flat_map(|(digest, _, people)| {
+            let copy = labelled(cx, digest, &page, &people);
             let keys = digest.keys(&digest.current_receivers(cx));
             keys.into_iter().map(move |key| copy.under(key))
         });
@@ -65,7 +74,13 @@ impl Fallbacks {
 
     /// Returns a page with the labels of its digest, if its key is that of one.
     pub(crate) fn in_digest(&self, cx: &Context<'_>, page: &OldPage) -> Option<OldPage> {
-        Some(labelled(cx, self.find(&page.key)?, page))
+        Some(labelled(cx, self.find(&page.key)?, page, &[]))
+    }
+
+    /// Returns whether a page is for the fallback of a schedule, and is not worth waking it.
+    pub(crate) fn declines(&self, cx: &Context<'_>, page: &OldPage) -> bool {
+        let digest = self.find(&page.key);
+        digest.is_some_and(|digest| digest.declines(cx, page.copy.hash, &page.copy.alert))
     }
 
     /// Returns the keys that take over the pages under the key of a digest, if a handoff or a
@@ -86,21 +101,22 @@ impl Fallbacks {
     }
 
     /// Returns the digests that replace the receiver of a key: its own, and those of the `on_call`
-    /// receivers that select it for that group. Those come with the one that has it in its list.
-    fn replacing<'a>(&'a self, cx: &Context<'_>, key: &Key) -> Vec<(&'a Digest, Option<Arc<str>>)> {
+    /// receivers that select it for that group. Those come with the lists that have it.
+    fn replacing<'a>(&'a self, cx: &Context<'_>, key: &Key) -> Vec<(&'a Digest, Vec<List>)> {
         let own = self.index_of(&key.receiver).map(|index| &self.digests[index]);
-        let own = own.filter(|own| own.watched.is_empty()).map(|own| (own, None));
+        let own = own.filter(|own| own.watched.is_empty()).map(|own| (own, Vec::new()));
         let watching = self.watchers(cx.state.config, key).into_iter();
         let watching = watching.map(|index| &self.digests[index]);
         let selecting = (watching.filter(|digest| digest.group_key != key.group_key))
-            .filter_map(|digest| Some((digest, Some(digest.list_of(cx, key, cx.state.now.wall)?))));
+            .map(|digest| (digest, digest.lists_of(cx, key, cx.state.now.wall)))
+            .filter(|(_, lists)| !lists.is_empty());
         own.into_iter().chain(selecting).collect()
     }
 }
 
-fn labelled(cx: &Context<'_>, digest: &Digest, page: &OldPage) -> OldPage {
+fn labelled(cx: &Context<'_>, digest: &Digest, page: &OldPage, people: &[Unreached]) -> OldPage {
     OldPage {
-        copy: digest.marker(cx)(page.copy.clone()),
+        copy: digest.marker(cx)(page.copy.clone(), people),
         group_labels: digest_labels(&digest.failed),
         route_labels: Labels::empty(),
         ..page.clone()

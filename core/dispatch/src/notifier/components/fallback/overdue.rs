@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use campana_base::{
     cow_slab::Sorted,
-    time::{Instant, Timestamp},
+    time::{Instant, Timestamp, earliest},
 };
 use campana_config::Receiver;
 use campana_model::{
@@ -17,10 +17,16 @@ use campana_model::{
         self, Mark,
         firing::{self, POST_SPREAD},
     },
-    nflog::{Key, Notified, Pending, hashes::has},
+    nflog::{
+        Key, Notified, Pending,
+        hashes::{has, sorted},
+    },
 };
 
-use super::digest::{Digest, Keys};
+use super::{
+    digest::{Digest, Keys, Unreached},
+    people::List,
+};
 use crate::{
     context::Context,
     notifier::facts::{due, peer_log::has_outlasted, reached::Firing, retention::PENDING_GRACE},
@@ -34,14 +40,16 @@ const STARTUP_GRACE: Duration = Duration::from_secs(2);
 const FIRST_ATTEMPT_TIME: Duration = Duration::from_secs(2);
 
 /// The alerts that are pending on every integration of a receiver, or of a person's contact list.
-pub(super) struct Overdue<'a> {
-    failed: &'a Receiver,
+pub(super) struct Overdue {
+    pending: Sorted<Key, Pending>,
     /// `after`, and the wait for this member's turn.
     wait: Duration,
     /// By the hash of the alert.
     pages: BTreeMap<u64, PendingPage>,
-    /// The contact lists at which alerts are pending: the `on_call` receiver, and one of its keys.
-    lists: Vec<(Arc<str>, Key)>,
+    /// The contact lists at which alerts are pending, each with the time of its final entry.
+    lists: Vec<(List, Timestamp)>,
+    /// The hash of each alert that is pending for a person, with the index of each such list.
+    lists_by_alert: BTreeSet<(u64, usize)>,
 }
 
 /// The times of one pending alert. If it is pending in several groups, the least value counts.
@@ -52,51 +60,56 @@ struct PendingPage {
     /// Since when every integration of the failed receiver has had a pending notification, or when
     /// the final entry of the contact list is due.
     since: Timestamp,
-    /// The index of its contact list, if it is pending for a person.
-    list: Option<usize>,
 }
 
-impl<'a> Overdue<'a> {
+/// Why the fallback needs an alert.
+pub(super) struct Need {
+    /// The time from which `after` counts.
+    pub(super) since: Timestamp,
+    /// The people who lack it, ascending.
+    pub(super) people: Vec<Unreached>,
+}
+
+impl Overdue {
     /// Collects the pending alerts. `first_turn` is this member's first turn since its start, and
     /// `open` are the alerts that the fallback has or is due to get.
     pub(super) fn find(
         cx: &Context<'_>,
         pending: Sorted<Key, Pending>,
-        failed: &'a Receiver,
         digest: &Digest,
         wait: Duration,
         first_turn: Instant,
         open: &BTreeSet<u64>,
     ) -> Self {
         let now = cx.state.now;
-        let (mut pages, mut lists) = (BTreeMap::new(), Vec::new());
+        let (mut pages, mut lists, mut lists_by_alert) =
+            (BTreeMap::new(), Vec::new(), BTreeSet::new());
         // After a start, alerts can be overdue at once. The failed receiver is still tried first.
         let first_due = first_turn + digest.after.min(STARTUP_GRACE);
         for (key, own) in pending.iter() {
-            let Some(Watched { entries, on_call, hashes }) = watched(cx, failed, digest, key, own)
-            else {
-                continue;
-            };
-            // An alert counts only if it is pending on every integration of the receiver, and its
-            // wait begins with the integration that has been pending for the shortest time.
-            let all = entries.iter().flat_map(|(receiver, lead)| {
-                receiver
-                    .log_keys(key.group_key.clone())
-                    .map(|key| Some((pending.get(&key)?, *lead)))
-            });
-            let Some(all) = all.collect::<Option<Vec<_>>>() else { continue };
-            let since = all.iter().map(|(pending, lead)| pending.since + *lead).max();
-            let since = since.unwrap_or(own.since);
-            let due = (now.instant + (since + wait).since(now.wall)).max(first_due);
-            let page = PendingPage { due, since, list: on_call.is_some().then_some(lists.len()) };
-            lists.extend(on_call.map(|on_call| (on_call, key.clone())));
-            for &hash in hashes {
-                if all.iter().all(|(pending, _)| has(&pending.alerts, hash)) {
-                    pages.entry(hash).and_modify(|old| *old = page.min(*old)).or_insert(page);
+            for Watched { entries, list, hashes } in watched(cx, digest, key, own) {
+                // An alert counts only if it is pending on every integration of the receiver, and
+                // its wait begins with the integration that has been pending for the shortest time.
+                let all = entries.iter().flat_map(|(receiver, lead)| {
+                    let keys = receiver.log_keys(key.group_key.clone());
+                    keys.map(|key| Some((pending.get(&key)?, *lead)))
+                });
+                let Some(all) = all.collect::<Option<Vec<_>>>() else { continue };
+                let since = all.iter().map(|(pending, lead)| pending.since + *lead).max();
+                let since = since.unwrap_or(own.since);
+                let due = (now.instant + (since + wait).since(now.wall)).max(first_due);
+                let page = PendingPage { due, since };
+                let index = list.is_some().then_some(lists.len());
+                lists.extend(list.map(|list| (list, since)));
+                for &hash in hashes {
+                    if all.iter().all(|(pending, _)| has(&pending.alerts, hash)) {
+                        pages.entry(hash).and_modify(|old| *old = page.min(*old)).or_insert(page);
+                        lists_by_alert.extend(index.map(|index| (hash, index)));
+                    }
                 }
             }
         }
-        let mut found = Self { failed, wait, pages, lists };
+        let mut found = Self { pending, wait, pages, lists, lists_by_alert };
         // The health of an `on_call` receiver is that of its team channel.
         if !digest.is_default {
             found.shorten_waits_if_down(cx, digest, open);
@@ -110,7 +123,7 @@ impl<'a> Overdue<'a> {
     fn shorten_waits_if_down(&mut self, cx: &Context<'_>, digest: &Digest, open: &BTreeSet<u64>) {
         let now = cx.state.now.instant;
         let has_overdue = self.pages.values().any(|page| page.due <= now);
-        if cx.health.is_failing(&self.failed.name) && (!open.is_empty() || has_overdue) {
+        if cx.health.is_failing(&digest.failed) && (!open.is_empty() || has_overdue) {
             let saved = digest.after.saturating_sub(FIRST_ATTEMPT_TIME);
             for (hash, page) in &mut self.pages {
                 if !open.contains(hash) {
@@ -128,19 +141,30 @@ impl<'a> Overdue<'a> {
         self.pages.contains_key(&hash)
     }
 
-    /// Returns since when an alert has been pending, unless its person has got it otherwise.
-    pub(super) fn unreached_since(
+    /// Returns why the fallback needs an alert, if it does. It has got all pages before `paged_at`.
+    pub(super) fn need(
         &self,
         cx: &Context<'_>,
         digest: &Digest,
         entry: &alert::Entry,
-    ) -> Option<Timestamp> {
-        let page = self.pages.get(&entry.nflog_hash)?;
-        let is_needless = page.list.is_some_and(|index| {
-            let (on_call, key) = &self.lists[index];
-            digest.is_needless(cx, (&Firing::of_alert(cx, entry), &entry.alert), on_call, key)
-        });
-        (!is_needless).then_some(page.since)
+        paged_at: Timestamp,
+    ) -> Option<Need> {
+        let hash = entry.nflog_hash;
+        let page = self.pages.get(&hash)?;
+        if digest.watched.is_empty() {
+            return Some(Need { since: page.since, people: Vec::new() });
+        }
+        let firing = (&Firing::of_alert(cx, entry), &entry.alert);
+        let (mut since, mut people) = (None, Vec::new());
+        for (_, index) in self.lists_by_alert.range((hash, 0)..=(hash, usize::MAX)) {
+            let (list, list_end) = &self.lists[*index];
+            let at = self.pending.get(&list.key).expect("it lacks a page").since.max(paged_at);
+            if let Some(from) = digest.needed_from(cx, &self.pending, firing, (list, at)) {
+                since = earliest(since, Some(from.max(*list_end)));
+                people.push(list.unreached(cx));
+            }
+        }
+        Some(Need { since: since?, people: sorted(people) })
     }
 
     /// Returns when the first alert is or was due for the fallback.
@@ -152,8 +176,8 @@ impl<'a> Overdue<'a> {
         self.pages.values().map(|page| page.due).filter(|at| *at > now).min()
     }
 
-    /// Returns whether the fallback is to get a page of an alert now, and revises the page's due
-    /// time. `is_open` says that the fallback has the alert, or is due to get it.
+    /// Returns why the fallback is to get a page of an alert now, if it is, and revises the page's
+    /// due time. `is_open` says that the fallback has the alert, or is due to get it.
     pub(super) fn revise(
         &mut self,
         cx: &Context<'_>,
@@ -161,20 +185,23 @@ impl<'a> Overdue<'a> {
         Keys { current, all }: &Keys,
         entry: &alert::Entry,
         is_open: bool,
-    ) -> bool {
+    ) -> Option<Need> {
         let now = cx.state.now;
         let hash = entry.nflog_hash;
-        let Some(&page @ PendingPage { due, since, .. }) = self.pages.get(&hash) else {
-            return false;
-        };
+        let page @ PendingPage { due, since } = *self.pages.get(&hash)?;
         let is_resolved = entry.alert.is_resolved(now.wall);
         let is_left_out = |key| is_left_out(cx, key, current, entry, since);
+        let after_wait = |at: Timestamp| now.instant + (at + self.wait).since(now.wall);
+        let mut paged_at = None;
         let renewed = match (is_resolved, is_open) {
-            _ if due <= now.instant && self.unreached_since(cx, digest, entry).is_none() => None,
             // It fires, and the fallback lacks it.
             (false, false) => Some(due),
             // It fires, and the fallback has it. Only a new page is forwarded again.
-            (false, true) => current.iter().filter_map(|key| self.due_again(cx, key, entry)).min(),
+            (false, true) => {
+                paged_at =
+                    current.iter().filter_map(|key| self.new_page(cx, digest, key, entry)).min();
+                paged_at.map(after_wait)
+            }
             // It has resolved, and a peer has reached only some of the fallback's integrations.
             (true, _) if current.iter().any(is_left_out) => Some(due),
             // It was forwarded and has ended at the fallback, but may have fired again since.
@@ -192,10 +219,18 @@ impl<'a> Overdue<'a> {
         };
         // If the warm-up holds the alert, the failed receiver is tried first when that ends.
         let held = cx.state.held_until(&entry.alert).map(|at| at + digest.after.min(STARTUP_GRACE));
-        let due = renewed.map(|at| at.max(due).max(held.unwrap_or_default()));
+        let mut due = renewed.map(|at| at.max(due).max(held.unwrap_or_default()));
+        let mut need = None;
+        if due.is_some_and(|at| at <= now.instant) {
+            need = self.need(cx, digest, entry, paged_at.unwrap_or_default());
+            // The wait for an `on_failure` may have been shortened.
+            let from =
+                |need: &Need| if digest.is_default { after_wait(need.since) } else { now.instant };
+            due = need.as_ref().map(from);
+        }
         // A page that is not to be forwarded gets the current time, which `next_after` ignores.
         self.pages.insert(hash, PendingPage { due: due.unwrap_or(now.instant), ..page });
-        due.is_some_and(|at| at <= now.instant)
+        need.filter(|_| due.is_some_and(|at| at <= now.instant))
     }
 
     /// Returns when the fallback is to get a resolved alert again, if the alert's last firing began
@@ -219,8 +254,8 @@ impl<'a> Overdue<'a> {
     pub(super) fn lacks(
         &self,
         cx: &Context<'_>,
-        key: &Key,
-        current: &[Key],
+        digest: &Digest,
+        (key, current): (&Key, &[Key]),
         entry: &alert::Entry,
     ) -> bool {
         let since = self.pages[&entry.nflog_hash].since;
@@ -229,12 +264,18 @@ impl<'a> Overdue<'a> {
             return is_left_out(key);
         }
         cx.log.get(key).is_none_or(|notified| !notified.fires(entry.nflog_hash))
-            || self.due_again(cx, key, entry).is_some()
+            || self.new_page(cx, digest, key, entry).is_some()
     }
 
-    /// Returns when an integration of the fallback is to get a firing alert again. `None` means
-    /// that it never got the alert, has it pending anyway, or has got its latest page.
-    fn due_again(&self, cx: &Context<'_>, key: &Key, entry: &alert::Entry) -> Option<Instant> {
+    /// Returns the time of the page for which an integration of the fallback is to get a firing alert
+    /// again. `None` means that it never got the alert, has it pending, or has got its latest page.
+    fn new_page(
+        &self,
+        cx: &Context<'_>,
+        digest: &Digest,
+        key: &Key,
+        entry: &alert::Entry,
+    ) -> Option<Timestamp> {
         let now = cx.state.now;
         let hash = entry.nflog_hash;
         let last = cx.log.get(key)?;
@@ -243,12 +284,12 @@ impl<'a> Overdue<'a> {
         }
         if !last.fires(hash) {
             // The alert is unconfirmed, for example after a mute. It is due once it is not muted.
-            return (entry.mark != Mark::Suppressed).then_some(now.instant);
+            return (entry.mark != Mark::Suppressed).then_some(Timestamp::EPOCH);
         }
         let sent_at = last.sent_at(hash);
         // The last step, handoff or new firing after the fallback's notification, up to a time.
         let last_due = |until: Timestamp| {
-            let page = due::last_page(cx, entry, &self.failed.name, &(sent_at..until));
+            let page = due::last_page(cx, entry, &digest.replaced, &(sent_at..until));
             let is_new = firing::started_after(&entry.alert, sent_at + POST_SPREAD);
             let starts_at = entry.alert.starts_at.at;
             let new_firing = (is_new && starts_at <= until).then_some(starts_at);
@@ -256,8 +297,7 @@ impl<'a> Overdue<'a> {
         };
         // A page that has been due for the whole wait goes first. Otherwise, `repeat` rounds that
         // are closer together than the wait would each restart it, and it would never end.
-        let due_at = last_due(now.wall - self.wait).or_else(|| last_due(now.wall))?;
-        Some(now.instant + (due_at + self.wait).since(now.wall))
+        last_due(now.wall - self.wait).or_else(|| last_due(now.wall))
     }
 }
 
@@ -311,36 +351,42 @@ struct Watched<'a, 'p> {
     /// Each has the time from its first entry to the list's final one, whose own key may have been
     /// pending since an earlier entry or round.
     entries: Vec<(&'a Receiver, Duration)>,
-    /// The receiver that selects the contact list.
-    on_call: Option<Arc<str>>,
+    /// That contact list.
+    list: Option<List>,
     hashes: &'p [u64],
 }
 
 fn watched<'a, 'p>(
     cx: &Context<'a>,
-    failed: &'a Receiver,
     digest: &Digest,
     key: &Key,
     pending: &'p Pending,
-) -> Option<Watched<'a, 'p>> {
+) -> Vec<Watched<'a, 'p>> {
+    let config = cx.state.config;
     if digest.watched.is_empty() {
-        let entries = || [(failed, Duration::ZERO)].into();
-        let own = || Watched { entries: entries(), on_call: None, hashes: &pending.alerts };
-        return (key.receiver == failed.name).then(own);
+        let failed = (key.receiver == digest.failed).then(|| config.receiver(&digest.failed));
+        let entries = failed.flatten().map(|failed| [(failed, Duration::ZERO)].into());
+        let own = entries.map(|entries| Watched { entries, list: None, hashes: &pending.alerts });
+        return Vec::from_iter(own);
     }
-    // `failed` has an `on_call` key, so the failures of the people that it can select count. If the
-    // shift has ended since the notification became due, later alerts do not.
+    // The replaced receivers have `on_call` keys, so the failures of the people that they can select
+    // count. If the shift has ended since the notification became due, later alerts do not.
     let times = [(cx.state.now.wall, &pending.alerts), (pending.since, &pending.oldest)];
-    times.into_iter().find_map(|(at, hashes)| {
-        let on_call = digest.list_of(cx, key, at)?;
-        let mut list = Vec::from_iter(cx.schedule().roster().contacts(&on_call, at));
-        let last_delay = list.iter().map(|(delay, _)| *delay).max()?;
-        list.sort_unstable_by_key(|(delay, name)| (*name, *delay));
-        list.dedup_by_key(|(_, name)| *name);
+    let mut found =
+        times.into_iter().map(|(at, hashes)| (digest.lists_of(cx, key, at), at, hashes));
+    let Some((lists, at, hashes)) = found.find(|(lists, ..)| !lists.is_empty()) else {
+        return Vec::new();
+    };
+    let watch = |list: List| {
+        let mut contacts = Vec::from_iter(cx.schedule().roster().contacts(&list.on_call, at));
+        let last_delay = contacts.iter().map(|(delay, _)| *delay).max().unwrap_or_default();
+        contacts.sort_unstable_by_key(|(delay, name)| (*name, *delay));
+        contacts.dedup_by_key(|(_, name)| *name);
         let entry = |(delay, name): (Duration, &Arc<str>)| {
-            Some((cx.state.config.receiver(name)?, last_delay - delay))
+            Some((config.receiver(name)?, last_delay - delay))
         };
-        let entries = list.into_iter().filter_map(entry).collect();
-        Some(Watched { entries, on_call: Some(on_call), hashes })
-    })
+        let entries = contacts.into_iter().filter_map(entry).collect();
+        Watched { entries, list: Some(list), hashes }
+    };
+    lists.into_iter().map(watch).collect()
 }

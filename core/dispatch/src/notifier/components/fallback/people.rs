@@ -1,77 +1,168 @@
-//! Decides whether the failure of a person's channel is one of the `on_call` receiver that a digest
-//! replaces, and whether its fallback is needed.
+//! Decides whether the failure of a person's channel is one of an `on_call` receiver that a digest
+//! replaces, and from when its fallback is needed.
+//!
+//! The fallback of a schedule is the last resort. Nobody has asked for it, so it waits for the
+//! escalation, and takes only what is certainly its own and may still need somebody.
 
 use alloc::{sync::Arc, vec::Vec};
 
-use campana_base::time::Timestamp;
+use campana_base::{cow_slab::Sorted, time::Timestamp};
+use campana_labels::Severity;
 use campana_model::{
-    alert::Alert,
-    nflog::{Key, KeyKind},
+    alert::{Alert, firing::is_posted_resolved},
+    nflog::{Key, KeyKind, Pending, hashes::has},
 };
 
-use super::digest::Digest;
+use super::digest::{Digest, Unreached};
 use crate::{
     context::Context,
+    notification_log::keys_of,
     notifier::facts::{
-        contact_lists::{has_reached_person, path_from},
+        contact_lists::{has_got, list_keys},
         reached::Firing,
     },
+    on_call::hand_pages::copies::has_resolved_original,
 };
 
+/// A contact list in which a channel lacks some pages.
+pub(super) struct List {
+    /// The receiver that has the channel in its own list.
+    pub(super) on_call: Arc<str>,
+    /// The key under which the pages are pending.
+    pub(super) key: Key,
+    /// A time at which `on_call` has selected the channel.
+    selected_at: Timestamp,
+    /// For the fallback of a schedule, the list's place among the steps of its group.
+    place: Option<Place>,
+}
+
+struct Place {
+    /// The receiver of the group's route.
+    source: Arc<str>,
+    /// That receiver or one of its steps, which leads to the list.
+    step: Arc<str>,
+}
+
+impl List {
+    pub(super) fn unreached(&self, cx: &Context<'_>) -> Unreached {
+        let channel = self.key.receiver.clone();
+        let selected = cx.schedule().roster().selection(&self.on_call, self.selected_at);
+        let person = selected.and_then(|list| list.person).map_or(&channel, |person| &person.name);
+        Unreached { person: person.clone(), channel }
+    }
+
+    /// Returns when the round in which a page became due `at` a time has had its last entry, or
+    /// `None` if a later step has been delivered or has taken the channel over.
+    fn round_end(
+        &self,
+        cx: &Context<'_>,
+        pending: &Sorted<Key, Pending>,
+        (firing, alert): (&Firing<'_>, &Alert),
+        at: Timestamp,
+    ) -> Option<Timestamp> {
+        let Some(place) = &self.place else { return Some(Timestamp::EPOCH) };
+        let (schedule, group_key) = (cx.schedule(), &self.key.group_key);
+        let round = schedule.round(&place.source, (firing.hash, alert), at);
+        let mut end = round.iter().map(|step| step.ends_at).max().unwrap_or_default();
+        let due = round.iter().filter(|step| step.due_at <= schedule.now);
+        let selecting = due.clone().filter(|step| {
+            schedule.roster().selects(step.receiver, &self.key.receiver, self.selected_at)
+        });
+        let Some(own) = selecting.max_by_key(|step| step.after) else { return Some(end) };
+        if *own.receiver != place.step {
+            return None;
+        }
+        for step in due.filter(|step| step.after > own.after) {
+            // The team channel of an `on_call` receiver does not count.
+            let is_plain = schedule.schedules.target(step.receiver).is_none();
+            let plain = cx.state.config.receiver(step.receiver).filter(|_| is_plain);
+            let keys = keys_of(plain, group_key.clone());
+            for key in keys.chain(list_keys(cx, step.receiver, group_key)) {
+                match pending.get(&key).filter(|own| has(&own.alerts, firing.hash)) {
+                    // It may have worked in an earlier round, and has the same time as a person.
+                    Some(failing) => end = end.max(failing.since),
+                    None if has_got(cx, (firing, alert), &key) => return None,
+                    None => {}
+                }
+            }
+        }
+        Some(end)
+    }
+}
+
 impl Digest {
-    /// Returns the `on_call` receiver that has the channel of a key in its own list `at` a time, if
-    /// the digest covers the pages under that key.
-    pub(super) fn list_of(&self, cx: &Context<'_>, key: &Key, at: Timestamp) -> Option<Arc<str>> {
-        let config = cx.state.config;
-        let roster = cx.schedule().roster();
-        self.watched.get(&key.receiver)?;
+    /// Returns the lists that have the channel of a key `at` a time, and that the digest covers.
+    pub(super) fn lists_of(&self, cx: &Context<'_>, key: &Key, at: Timestamp) -> Vec<List> {
+        let (config, schedule) = (cx.state.config, cx.schedule());
+        let roster = schedule.roster();
+        if !self.watched.contains(&key.receiver) {
+            return Vec::new();
+        }
+        let list = |on_call: &Arc<str>, place| List {
+            on_call: on_call.clone(),
+            key: key.clone(),
+            selected_at: at,
+            place,
+        };
         if !self.is_default {
             // The person may also be on call for other teams, or at another level. A page counts
             // only if its group can notify the replaced receiver, and that selects the person.
-            let is_own = cx.can_notify_for(key, &self.failed);
-            let path = is_own.then(|| roster.path_to(&self.failed, &key.receiver, at))?;
-            return path.last().copied().cloned();
+            let on_call = roster.path_to(&self.failed, &key.receiver, at).pop();
+            let on_call = on_call.filter(|_| cx.can_notify_for(key, &self.failed));
+            return Vec::from_iter(on_call.map(|on_call| list(on_call, None)));
         }
-        // Nobody has asked for this fallback, so it takes only what is certainly its own.
-        let is_own = |path: Vec<&Arc<str>>| {
-            path.last() == Some(&&self.failed)
-                && !path.iter().any(|name| config.sets_on_failure(name))
-        };
-        let is_covered = if key.kind() == KeyKind::Digest {
-            is_own(roster.path_to(self.feeders.get(&key.group_key)?, &key.receiver, at))
-        } else {
-            let mut routes = config.tree.routes_of(&key.group_key);
-            routes.any(|route| is_own(path_from(cx, route, &key.receiver, at)))
-        };
         let gives_way = |name: &Arc<str>| *name == self.receiver || config.sets_on_failure(name);
-        (is_covered && !roster.selected(&self.failed, at).any(gives_way))
-            .then(|| self.failed.clone())
+        let own_list = |first: &Arc<str>, place| {
+            let path = roster.path_to(first, &key.receiver, at);
+            let last = *path.last()?;
+            let is_own = self.replaces(last)
+                && !path.iter().any(|name| config.sets_on_failure(name))
+                && !roster.selected(last, at).any(gives_way);
+            is_own.then(|| list(last, place))
+        };
+        if key.kind() == KeyKind::Digest {
+            let feeder = self.feeders.get(&key.group_key);
+            return Vec::from_iter(feeder.and_then(|first| own_list(first, None)));
+        }
+        let sources = config.tree.routes_of(&key.group_key).map(|route| &route.receiver);
+        let places = sources.flat_map(|source| {
+            let steps = schedule.on_call_receivers(source);
+            steps.map(|step| (step, Place { source: source.clone(), step: step.clone() }))
+        });
+        places.filter_map(|(step, place)| own_list(step, Some(place))).collect()
     }
 
-    /// Returns whether the fallback can do without a firing that the channel of a key lacks. That
-    /// channel is in the list of `on_call`.
-    pub(super) fn is_needless(
+    /// Returns the earliest time from which the fallback's `after` counts for a firing that a list
+    /// has lacked since it became due `at` a time. `None` means that the fallback is not needed.
+    pub(super) fn needed_from(
         &self,
         cx: &Context<'_>,
+        pending: &Sorted<Key, Pending>,
         (firing, alert): (&Firing<'_>, &Alert),
-        on_call: &str,
-        key: &Key,
-    ) -> bool {
-        has_reached_person(cx, (firing, alert), on_call, key)
-            || (self.is_default && self.is_in_other_digest(cx, firing))
+        (list, at): (&List, Timestamp),
+    ) -> Option<Timestamp> {
+        let has_firing = |key: &Key| has_got(cx, (firing, alert), key);
+        let mut entries = list_keys(cx, &list.on_call, &list.key.group_key);
+        // An `on_failure` may have the same receiver.
+        let is_in_other_digest = || {
+            let current = self.current_receivers(cx);
+            let mut others = cx.log.digest_keys().into_iter().filter(|key| {
+                key.group_key != self.group_key
+                    && current.iter().any(|own| own.name == key.receiver)
+            });
+            others.any(|key| firing.has_page(cx, key) || has_firing(key))
+        };
+        let is_needless = self.declines(cx, firing.hash, alert)
+            || entries.any(|key| key != list.key && has_firing(&key))
+            || (self.is_default && is_in_other_digest());
+        if is_needless { None } else { list.round_end(cx, pending, (firing, alert), at) }
     }
 
-    /// Returns whether the fallback has a firing, or is due to get it, for another receiver.
-    /// One broken account cuts off the person on call and their backup alike.
-    fn is_in_other_digest(&self, cx: &Context<'_>, firing: &Firing<'_>) -> bool {
-        let current = self.current_receivers(cx);
-        let is_other = |key: &&Key| {
-            key.group_key != self.group_key && current.iter().any(|own| own.name == key.receiver)
-        };
-        cx.log.digest_keys().into_iter().filter(is_other).any(|key| {
-            firing.has_page(cx, key)
-                || cx.log.get(key).is_some_and(|entry| entry.fires(firing.hash))
-                || firing.has_reached_group(cx, key)
-        })
+    /// Returns whether this is the fallback of a schedule, and an alert is not worth waking it.
+    pub(super) fn declines(&self, cx: &Context<'_>, hash: u64, alert: &Alert) -> bool {
+        self.is_default
+            && ((alert.is_resolved(cx.state.now.wall) && is_posted_resolved(alert))
+                || Severity::of(&alert.labels) == Severity::Info
+                || has_resolved_original(cx, hash))
     }
 }

@@ -8,11 +8,10 @@ use campana_base::{
     id::AlertId,
     time::{Instant, earliest},
 };
-use campana_config::Receiver;
 use campana_model::nflog::{Key, Notified, Pending, hashes::sorted};
 
 use super::{
-    digest::{Digest, Keys},
+    digest::{Digest, Keys, Unreached},
     later_entries,
     overdue::Overdue,
 };
@@ -33,18 +32,17 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 struct Members {
     all: Vec<AlertId>,
-    /// Those that have become due at the fallback with this flush.
-    joined: Vec<AlertId>,
+    /// Those that have become due at the fallback with this flush, and the people who lack them.
+    joined: Vec<(AlertId, Vec<Unreached>)>,
     /// Those that leave because their resolution has been retried for too long.
     expired: Vec<u64>,
 }
 
-/// Adds the overdue ones among the `pending` pages of the receiver `failed` to its digest, and
+/// Adds the overdue ones among the `pending` pages of the replaced receivers to a digest, and
 /// removes the alerts that are done. Returns when the digest flushes next.
 pub(super) fn update(
     cx: &mut Context<'_>,
     digest: &mut Digest,
-    failed: &Receiver,
     keys: &Keys,
     position: Position,
     pending: Sorted<Key, Pending>,
@@ -55,7 +53,7 @@ pub(super) fn update(
     digest.reopen_muted(cx, &keys.current);
     let open = open_alerts(cx, &keys.all);
     let wait = digest.after + lead;
-    let mut overdue = Overdue::find(cx, pending, failed, digest, wait, first_turn, &open);
+    let mut overdue = Overdue::find(cx, pending, digest, wait, first_turn, &open);
     digest.forwarded.extend(&open);
     digest.forwarded.retain(|hash| overdue.has(*hash));
 
@@ -71,8 +69,11 @@ pub(super) fn update(
     if !joined.is_empty() {
         // The wait for this member's turn collects alerts too.
         digest.quiet_until = now.instant + FALLBACK_INTERVAL.saturating_sub(lead);
-        make_pending(cx, &keys.current, &joined, &overdue);
+        make_pending(cx, digest, &keys.current, &joined, &overdue);
     }
+    let people = joined.into_iter().filter(|(_, people)| !people.is_empty());
+    digest.unreached.extend(people.map(|(id, people)| (cx.state.alert(id).nflog_hash, people)));
+    digest.unreached.retain(|hash, _| digest.hashes.contains(hash));
     let next_entry = later_entries::make_pending(cx, digest, keys, &overdue);
     earliest(next_entry, next_flush(cx, digest, &overdue))
 }
@@ -92,7 +93,7 @@ fn find_members(
     digest: &Digest,
     keys: &Keys,
     open: &BTreeSet<u64>,
-    overdue: &mut Overdue<'_>,
+    overdue: &mut Overdue,
 ) -> Members {
     let mut members = Members::default();
     let is_idle = open.is_empty() && overdue.next().is_none_or(|at| at > cx.state.now.instant);
@@ -103,8 +104,8 @@ fn find_members(
         let is_open = open.contains(&entry.nflog_hash);
         if is_open && is_past_retention(cx, &keys.all, entry) {
             members.expired.push(entry.nflog_hash);
-        } else if overdue.revise(cx, digest, keys, entry, is_open) {
-            members.joined.push(id);
+        } else if let Some(need) = overdue.revise(cx, digest, keys, entry, is_open) {
+            members.joined.push((id, need.people));
             members.all.push(id);
         } else if is_open {
             members.all.push(id);
@@ -114,12 +115,18 @@ fn find_members(
 }
 
 /// Makes the alerts that have `joined` pending at those of the `current` keys that lack them.
-fn make_pending(cx: &mut Context<'_>, current: &[Key], joined: &[AlertId], overdue: &Overdue<'_>) {
+fn make_pending(
+    cx: &mut Context<'_>,
+    digest: &Digest,
+    current: &[Key],
+    joined: &[(AlertId, Vec<Unreached>)],
+    overdue: &Overdue,
+) {
     let now = cx.state.now.wall;
     // The answer for one key depends on the others, so all are found before the log changes.
     let lacking = Vec::from_iter(current.iter().map(|key| {
-        let joined = joined.iter().map(|id| cx.state.alert(*id));
-        let lacking = joined.filter(|entry| overdue.lacks(cx, key, current, entry));
+        let joined = joined.iter().map(|(id, _)| cx.state.alert(*id));
+        let lacking = joined.filter(|entry| overdue.lacks(cx, digest, (key, current), entry));
         sorted(lacking.map(|entry| entry.nflog_hash).collect())
     }));
     for (key, alerts) in current.iter().zip(lacking) {
@@ -129,7 +136,7 @@ fn make_pending(cx: &mut Context<'_>, current: &[Key], joined: &[AlertId], overd
 
 /// Returns when the next alert is overdue or, while the digest is active, when it ticks or its
 /// person on call changes.
-fn next_flush(cx: &Context<'_>, digest: &Digest, overdue: &Overdue<'_>) -> Option<Instant> {
+fn next_flush(cx: &Context<'_>, digest: &Digest, overdue: &Overdue) -> Option<Instant> {
     let now = cx.state.now;
     let not_before = digest.quiet_until.max(now.instant + CHECK_INTERVAL);
     let next_due = overdue.next_after(now.instant).map(|due| due.max(not_before));

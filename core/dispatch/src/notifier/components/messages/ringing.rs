@@ -151,7 +151,8 @@ fn is_handed_over(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> 
     if schedule.schedules.is_empty() || is_same_shift() {
         return false;
     }
-    let has_due_page = due::last_page(cx, alert, recipient, &(now..now)).is_some();
+    let has_due_page =
+        due::last_page(cx, alert, core::slice::from_ref(recipient), &(now..now)).is_some();
     !has_due_page && due::routes(cx, alert).any(has_successor)
 }
 

@@ -75,6 +75,17 @@ fn a_beat_that_is_a_moment_late_and_a_cleared_failure_page_nobody() {
 }
 
 #[test]
+fn a_failure_that_is_cleared_before_its_first_flush_pages_at_no_member() {
+    let listed = "schedule: '@daily', expect: [{instance: a}, {instance: b}]";
+    for (keys, failure) in [(DAILY, "/1"), (DAILY, "/1?instance=a"), (listed, "/1?instance=a")] {
+        for (member, beats) in [(0, &[][..]), (1, &[(1, Report(0, "/0?instance=a"))])] {
+            let events = [beats, &[(5, Report(0, failure)), (5, Clear(member, ""))]].concat();
+            assert_eq!(notifications(3, &extensions(keys, ""), &events, 30), [], "{events:?}");
+        }
+    }
+}
+
+#[test]
 fn clearing_is_no_beat() {
     let timeout = &extensions("timeout: 20m", "");
     for (failure, expected) in [("/1?instance=a", ["+a", "-a", "+"]), ("/1", ["+", "-", "+"])] {
