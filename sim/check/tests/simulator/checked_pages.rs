@@ -202,7 +202,7 @@ fn only_a_replacement_must_take_over_a_timer() {
         schedule
     };
     assert_noticed(
-        &with_gap(10.0),
+        &with_gap(-10.0),
         &[
             ("replacement:", |run| {
                 let steps = run.attempts.iter_mut().filter(|sent| sent.webhook == 1);
@@ -212,7 +212,7 @@ fn only_a_replacement_must_take_over_a_timer() {
         ],
     );
     assert_noticed(&with_gap(35.0), &[(EARLY, |run| send_again(run, 1, 345.0, 1))]);
-    let mut per_alert = with_gap(10.0);
+    let mut per_alert = with_gap(-10.0);
     per_alert.settings.is_per_alert = true;
     assert_noticed(&per_alert, &[(EARLY, |run| send_again(run, 1, 345.0, 1))]);
 }

@@ -216,7 +216,8 @@ fn two_pages() -> (tempfile::TempDir, String) {
     let text = recording.at(60).fire(&A).fire(&B).at(100).page("db");
     let copies = recording.at(200).escalate_to("network");
     let since = recording.at(300).since_now();
-    recording.at(400).answer(&copies).at(800).answer(&text).at(HOUR);
+    recording.at(400).answer(&copies).at(800).answer(&text);
+    recording.at(3000).resolve(&A).resolve(&B).at(HOUR);
     (recording.stop(), since)
 }
 

@@ -22,9 +22,9 @@ pub(crate) struct DigestKey<'a> {
     pub(crate) key: Key,
 }
 
-/// Returns when an alert's last page for any of some ascending `receivers` fell due, including those
-/// that they would get as fallbacks. Steps count up to the end of `period`, and handoffs only within
-/// it.
+/// Returns when an alert's last page for any of some ascending `receivers` fell due, including
+/// those that they would get as fallbacks. Steps count up to the end of `period`, and handoffs only
+/// within it.
 ///
 /// A page without a step has the time [`Timestamp::EPOCH`]. `None` means that all pages have ended.
 pub(crate) fn last_page(

@@ -57,7 +57,8 @@ pub(crate) fn after(
     }
 }
 
-/// Returns whether an incident has alerts that fire, and all are single posts after their last step.
+/// Returns whether an incident has alerts that fire, and all are single posts after their last
+/// step.
 fn is_kept_open_by_single_posts(cx: &Context<'_>, plan: &Plan, entry: &Notified) -> bool {
     let alerts = plan.notification.alerts.iter();
     let mut firing = alerts.filter(|copy| !copy.resolved && entry.fires(copy.hash)).peekable();

@@ -137,8 +137,9 @@ impl OnCallStore {
         })
     }
 
-    /// Returns whether the alert with this hash belongs to a page, and ends with the acknowledgement
-    /// that it has. That outlasts the acknowledgement, so that nothing pages between the two ends.
+    /// Returns whether the alert with this hash belongs to a page, and ends with the
+    /// acknowledgement that it has. That outlasts the acknowledgement, so that nothing pages
+    /// between the two ends.
     #[inline]
     pub fn is_answered_for_good(&self, hash: u64, now: Timestamp) -> bool {
         let page = self.hand_pages().of_alert(hash).filter(|_| self.hand_pages().is_timed(hash));

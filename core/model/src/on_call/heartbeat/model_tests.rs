@@ -87,7 +87,8 @@ fn local_minute(location: &Location, utc: i64) -> i64 {
     utc + location.offset_seconds(utc * 60) / 60
 }
 
-/// Returns the minutes of the year in which cron starts the job, without those that it makes up for.
+/// Returns the minutes of the year in which cron starts the job, without those that it makes up
+/// for.
 fn runs_of_cron(fields: &[Field; 5], location: &Location) -> Vec<i64> {
     let [minute, hour, day, month, day_of_week] = fields;
     let matches = |local: i64| {

@@ -163,8 +163,8 @@ impl Digest {
         cx.state.copy(&unmuted).iter().map(mark).collect()
     }
 
-    /// Returns the function that adds the digest's label and its reason to an alert, given the people
-    /// who lack it.
+    /// Returns the function that adds the digest's label and its reason to an alert, given the
+    /// people who lack it.
     pub(super) fn marker<'a>(
         &'a self,
         cx: &'a Context<'_>,

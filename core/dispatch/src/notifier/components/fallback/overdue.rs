@@ -267,8 +267,9 @@ impl Overdue {
             || self.new_page(cx, digest, key, entry).is_some()
     }
 
-    /// Returns the time of the page for which an integration of the fallback is to get a firing alert
-    /// again. `None` means that it never got the alert, has it pending, or has got its latest page.
+    /// Returns the time of the page for which an integration of the fallback is to get a firing
+    /// alert again. `None` means that it never got the alert, has it pending, or has got its latest
+    /// page.
     fn new_page(
         &self,
         cx: &Context<'_>,
@@ -369,8 +370,8 @@ fn watched<'a, 'p>(
         let own = entries.map(|entries| Watched { entries, list: None, hashes: &pending.alerts });
         return Vec::from_iter(own);
     }
-    // The replaced receivers have `on_call` keys, so the failures of the people that they can select
-    // count. If the shift has ended since the notification became due, later alerts do not.
+    // The replaced receivers have `on_call` keys, so the failures of the people that they can
+    // select count. If the shift has ended since the notification became due, later alerts do not.
     let times = [(cx.state.now.wall, &pending.alerts), (pending.since, &pending.oldest)];
     let mut found =
         times.into_iter().map(|(at, hashes)| (digest.lists_of(cx, key, at), at, hashes));

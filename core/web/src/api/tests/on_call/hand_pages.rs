@@ -138,9 +138,9 @@ fn the_form_of_an_original_leaves_its_page_open() {
     assert_eq!(server.page_state(), "answered");
     let copy = server.json(PAGES)[0]["alerts"][0].take();
     let alert = server.read(&format!("/alerts/{}", copy.as_str().expect("a fingerprint")));
-    assert!(alert.contains("It is answered") && !alert.contains("Next:"), "{alert}");
-    assert!(!alert.contains("and again") && !alert.contains("will be"), "{alert}");
-    assert!(alert.contains("and of its end at 09:03"), "{alert}");
+    assert!(alert.contains("It is answered, and pages again if its alert outlasts"), "{alert}");
+    assert!(alert.contains("Next: ann (on call) at 09:03"), "{alert}");
+    assert!(!alert.contains("of its end"), "{alert}");
 }
 
 #[test]
