@@ -34,10 +34,15 @@ pub fn schedules_digest_key(fallback: &str) -> String {
     format!("{DIGEST_PREFIX}{}", Labels::from_pairs(labels.iter().chain([("fallback", fallback)])))
 }
 
+/// Returns whether a group key is a [`schedules_digest_key`].
+pub fn is_of_schedules(group_key: &str) -> bool {
+    group_key.strip_prefix(DIGEST_PREFIX).is_some_and(|labels| labels.starts_with("{fallback="))
+}
+
 /// Returns the failed receiver of a digest's group key, with special characters still escaped.
 pub fn failed_receiver(group_key: &str) -> Option<&str> {
     let labels = group_key.strip_prefix(DIGEST_PREFIX)?;
-    if labels.starts_with("{fallback=") {
+    if is_of_schedules(group_key) {
         return Some(PERSON_ON_CALL);
     }
     labels.strip_circumfix("{undelivered=\"", " was not reached\"}")

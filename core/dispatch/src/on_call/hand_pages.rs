@@ -1,7 +1,7 @@
 //! Creates and resolves [pages by hand](campana_model::on_call::hand_page). The monitor raises and
 //! resolves their alerts, as that of heartbeats does.
 
-pub(crate) mod copies;
+pub mod copies;
 mod destination;
 pub(super) mod monitor;
 pub mod responders;

@@ -146,11 +146,11 @@ impl Entry {
     }
 
     /// Returns whether the alert was posted once and without an end, whether it is held or not.
+    /// A restart forgets all posts but the last.
     pub fn is_single_post(&self) -> bool {
-        // A restart forgets the time of the first post.
-        let first = if self.restored.is_unconfirmed { self.start() } else { self.first_posted_at };
+        let is_only_post = self.alert.updated_at <= self.first_posted_at + firing::SAME_POST_WITHIN;
         matches!(self.watch, Watch::SinglePost | Watch::Lingering)
-            || (self.alert.timeout && self.alert.updated_at <= first + firing::SAME_POST_WITHIN)
+            || (self.alert.timeout && is_only_post)
     }
 
     /// Returns whether the alert was posted without an end, and its end was moved afterwards.

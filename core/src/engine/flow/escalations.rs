@@ -182,6 +182,7 @@ impl Engine {
         while let Some(expired) = self.on_call.pop_expired(now.wall, &self.records) {
             self.report(now, &Observation::AcknowledgementEnded(&expired));
             self.resume_calls(now, &record::Id::Acknowledgement(expired.id.clone()));
+            hand_pages::copies::on_acknowledgement_ended(&mut self.parts(now).cx, &expired.alerts);
         }
     }
 

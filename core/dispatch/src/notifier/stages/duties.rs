@@ -95,7 +95,7 @@ impl Duties {
             } else if is_lingering && !steps.is_pending(copy) {
                 Duty::Lingering
             } else if !duties.is_step_receiver {
-                Duty::Open
+                if steps.is_unanswered_again(copy) { Duty::Step } else { Duty::Open }
             } else if is_postponed || (due.is_none() && !steps.outlasts_count(copy)) {
                 Duty::Waiting
             } else {
@@ -279,6 +279,16 @@ impl Steps<'_> {
         };
         delivered_end < self.pending.map(|pending| pending.since)
             && self.stored(copy).is_some_and(|alert| !may_have_ended(alert))
+    }
+
+    /// Returns whether a copy has not been sent since its acknowledgement ran out, and is due.
+    fn is_unanswered_again(&self, copy: &NotificationAlert) -> bool {
+        let Self { cx, entry, .. } = *self;
+        copies::unanswered_again_at(cx, copy.hash)
+            .is_some_and(|at| !is_delivered(entry, copy.hash, at))
+            && cx.is_synced
+            && !copies::is_muted(cx, copy.hash)
+            && !copies::has_resolved_original(cx, copy.hash)
     }
 
     fn is_resolved_by_peers(&self, alert: &alert::Entry) -> bool {

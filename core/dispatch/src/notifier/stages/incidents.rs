@@ -2,11 +2,13 @@
 //!
 //! Such a service pages only when an incident opens. A step therefore opens one of its own if the
 //! current incident has its alert already, or if another receiver of the group uses the same key.
-//! So does a new alert or firing while only single posts keep the incident open.
+//! So does a new alert or firing while only single posts keep the incident open, and a new
+//! alert at the fallback of schedules, whose digest has the alerts of unrelated teams.
 
 use campana_integrations::{Incidents, Job, NotificationAlert};
 use campana_model::{
     alert::{Watch, firing::Cause},
+    digest_key::is_of_schedules,
     nflog::{Key, Notified, hashes::has},
 };
 
@@ -31,8 +33,9 @@ pub(crate) fn after(
         .filter(|incidents| incidents.has_numbered() || !draft.has_new_destination);
     let mut due = plan.notification.alerts.iter().filter(|copy| has(&draft.pending, copy.hash));
     let needs_own_incident = |entry: &Notified| {
-        let is_lingering = is_kept_open_by_single_posts(cx, plan, entry);
-        due.any(|copy| (is_lingering && !entry.fires(copy.hash)) || is_reposted(cx, entry, copy))
+        let takes_no_more = is_kept_open_by_single_posts(cx, plan, entry)
+            || (is_of_schedules(&plan.log_key.group_key) && !entry.firing.is_empty());
+        due.any(|copy| (takes_no_more && !entry.fires(copy.hash)) || is_reposted(cx, entry, copy))
     };
     if entry.is_some_and(needs_own_incident) {
         return Some(stored.unwrap_or(Incidents::GROUP_KEY).and_another());

@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, sync::Arc};
 use core::time::Duration;
 
-use campana_base::id::AlertId;
+use campana_base::{id::AlertId, time::Timestamp};
 use campana_model::{
     alert::{
         Entry,
@@ -78,15 +78,39 @@ pub(crate) fn has_resolved_original(cx: &Context<'_>, hash: u64) -> bool {
     })
 }
 
+/// Returns when the acknowledgement of a copy that follows its original has run out, if it has.
+#[inline]
+pub(crate) fn unanswered_again_at(cx: &Context<'_>, hash: u64) -> Option<Timestamp> {
+    let (pages, now) = (cx.records.hand_pages(), cx.state.now.wall);
+    let page = pages.of_alert(hash).filter(|_| !pages.is_timed(hash))?;
+    match cx.records.answer(page, hash, now) {
+        Answer::AnsweredUntil(at) => (at <= now).then_some(at),
+        Answer::UnansweredSince(_) => None,
+    }
+}
+
 /// Returns whether an alert is a copy whose acknowledgement has run out, and whose original is
 /// muted. It pages again when that mute ends.
 #[inline]
 pub(crate) fn is_muted(cx: &Context<'_>, hash: u64) -> bool {
-    let now = cx.state.now.wall;
-    let Some((_, id)) = followed(cx, hash) else { return false };
-    let page = cx.records.hand_pages().of_alert(hash).expect("the copy has a page");
-    matches!(cx.records.answer(page, hash, now), Answer::AnsweredUntil(at) if at <= now)
-        && cx.state.is_muted_everywhere(id)
+    unanswered_again_at(cx, hash).is_some()
+        && followed(cx, hash).is_some_and(|(_, id)| cx.state.is_muted_everywhere(id))
+}
+
+/// Flushes the groups of the copies among some alerts, whose acknowledgement has just run out.
+pub fn on_acknowledgement_ended(cx: &mut Context<'_>, hashes: &[u64]) {
+    let (config, pages) = (cx.state.config, cx.records.hand_pages());
+    for (page, copy) in
+        hashes.iter().filter_map(|hash| Some((pages.of_alert(*hash)?, pages.alert(*hash)?)))
+    {
+        if copy.follows_original {
+            cx.state.groups.hasten(
+                cx.state.now.instant,
+                config.tree.page_route(&page.id),
+                &copy.labels,
+            );
+        }
+    }
 }
 
 /// Gives the copy of a page's alert the sender's alert as its original, and the same kind of end.

@@ -20,6 +20,8 @@ pub struct RoundStep<'a> {
     pub after: Duration,
     /// When it is or was due.
     pub due_at: Timestamp,
+    /// When a handoff has since given it to the person who has it now.
+    pub handoff_at: Option<Timestamp>,
     /// When the last entry of its contact list is or was due; without a list, `due_at`.
     pub ends_at: Timestamp,
 }
@@ -43,14 +45,10 @@ impl<'a> Schedule<'a> {
         let roster = self.roster();
         let step = |receiver: &'a Arc<str>, start: Timestamp, after: Duration| {
             let due_at = start + after;
-            let list_start = roster.person_since(receiver, due_at..self.now).unwrap_or(due_at);
+            let handoff_at = roster.person_since(receiver, due_at..self.now);
             let delays = roster.contacts(receiver, self.now).map(|(delay, _)| delay);
-            RoundStep {
-                receiver,
-                after,
-                due_at,
-                ends_at: list_start + delays.max().unwrap_or_default(),
-            }
+            let ends_at = handoff_at.unwrap_or(due_at) + delays.max().unwrap_or_default();
+            RoundStep { receiver, after, due_at, handoff_at, ends_at }
         };
         let mut steps = Vec::from([step(source, count.start(Per::Group, own), Duration::ZERO)]);
         for escalation in self.escalations.matching(source, &alert.labels) {

@@ -208,3 +208,78 @@ fn the_annotation_names_only_those_who_lack_the_alert() {
         assert!(reasons[0].starts_with(expected), "{reasons:?}");
     }
 }
+
+#[test]
+fn a_step_from_before_a_handoff_does_not_answer_for_the_successor() {
+    let step = (
+        "escalations: []",
+        "escalations: [{receiver: duty, steps: [{after: 10m, receiver: boss}]}]",
+    );
+    let mut test = failing(1, &[step], &["bob-call", "bob-push"]);
+    test.hand_to(1800.0, "bob");
+    assert_eq!(woken(&mut test, HOUR), [2160]);
+}
+
+#[test]
+fn a_round_in_which_the_sparing_step_fails_has_its_last_step_too() {
+    let mut test = failing(1, &[LEAD, ROUNDS], &["ann-push", "ann-sms", "ann-call", "boss"]);
+    test.until(3000.0);
+    test.break_hosts(&PEOPLE);
+    assert_eq!(woken(&mut test, 2.0 * HOUR), [5701]);
+}
+
+#[test]
+fn the_steps_of_another_team_do_not_wake_it_again() {
+    let edits = [
+        BACKUP,
+        ROUNDS,
+        ("60s}", "60s, routes: [{continue: true}, {matchers: [instance=a], receiver: second}]}"),
+        (
+            "- {name: backup,",
+            "- {name: second, on_call: {schedule: db, via: push}}\n- {name: backup,",
+        ),
+    ];
+    assert_eq!(woken(&mut failing(1, &edits, &["ann-push"]), 2.0 * HOUR), [301]);
+}
+
+#[test]
+fn a_muted_route_with_the_same_key_does_not_shorten_the_wait() {
+    let edits = [
+        BACKUP,
+        (
+            "60s}",
+            "60s, routes: [{continue: true}, \
+             {receiver: second, mute_time_intervals: [always]}]}\n\
+             time_intervals: [{name: always, time_intervals: [{}]}]",
+        ),
+        (
+            "- {name: backup,",
+            "- {name: second, on_call: {schedule: db, via: urgent}}\n- {name: backup,",
+        ),
+    ];
+    assert_eq!(woken(&mut failing(1, &edits, &ANN), HOUR), [0; 0]);
+}
+
+#[test]
+fn the_digest_of_a_removed_on_failure_does_not_spare_it() {
+    let mut test =
+        failing(1, &[ON_FAILURE, ("receiver: boss, after", "receiver: everyone, after")], &ANN);
+    test.until(1000.0);
+    test.load_lists(&[]);
+    assert_eq!(woken(&mut test, HOUR), [361, 1000]);
+}
+
+#[test]
+fn each_further_alert_pages_it_at_an_incident_system() {
+    let system = (
+        "webhook_configs: [{url: 'http://everyone/'}]",
+        "pagerduty_configs: [{url: 'http://everyone/', routing_key: a}]",
+    );
+    let mut test = failing(1, &[system], &ANN);
+    test.post_at(1000.0, "B/b", 1000.0, DAY);
+    test.until(HOUR);
+    let key =
+        |body: &[u8]| serde_json::from_slice::<Value>(body).expect("JSON")["dedup_key"].take();
+    let [first, second] = test.fleet.world.receivers().received("everyone") else { panic!("two") };
+    assert_ne!(key(&first.body), key(&second.body));
+}

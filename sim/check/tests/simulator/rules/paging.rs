@@ -194,15 +194,16 @@ fn a_copy_pages_again_after_its_acknowledgement_and_has_no_end_after_a_day() {
     for restarts in [false, true] {
         let mut test = firing(1, &[slow]);
         test.page_at(20.0, 0, "network");
+        test.page_at(20.0, 0, "vendor");
         test.select_at(30.0, ACKNOWLEDGE, "max", ANY_PAGE);
         if restarts {
             test.until(100.0);
             test.kill(0);
             test.start(0);
         }
-        assert_eq!(test.pages_at(HOUR, 0), ["answered"]);
-        assert_eq!(test.pages_at(2.0 * DAY, 0), ["unanswered"]);
-        assert_eq!(test.signs("max"), "+20 +3630");
+        assert_eq!(test.pages_at(HOUR, 0), ["answered"; 2]);
+        assert_eq!(test.pages_at(2.0 * DAY, 0), ["unanswered"; 2]);
+        assert_eq!(["max", "vendor"].map(|name| test.signs(name)), ["+20 +3630"; 2]);
     }
 }
 
@@ -215,7 +216,7 @@ fn a_copy_whose_original_is_muted_pages_again_only_after_that_mute() {
     test.until(3620.0);
     test.fleet.silence(0, "A", HOUR + 30.0).expect("it is valid");
     test.until(2.0 * HOUR + 1000.0);
-    assert_eq!(["max", "backup"].map(|name| test.signs(name)), ["+20 +7280", "+7580"]);
+    assert_eq!(["max", "backup"].map(|name| test.signs(name)), ["+20 +7290", "+7590"]);
 }
 
 #[test]
@@ -259,6 +260,40 @@ fn the_copy_of_an_alert_that_is_posted_repeatedly_without_an_end_expires_with_it
     test.page_at(70.0, 0, "vendor");
     test.until(HOUR);
     assert_eq!(test.signs("vendor"), "+70 -361");
+}
+
+#[test]
+fn the_copy_of_a_restored_single_post_with_an_early_start_outlasts_it() {
+    let mut test = Test::new(1, &config("", ""), &[]);
+    test.load(&[]);
+    let start = test.fleet.stamp(test.began, 0.0);
+    let alert = json!([{"labels": {"alertname": "A", "instance": "a"}, "startsAt": start}]);
+    test.until(120.0);
+    assert_eq!(test.send(0, "POST", "/api/v2/alerts", &alert.to_string()).0, 200);
+    test.stop_at(130.0, 0);
+    test.start(0);
+    test.page_at(140.0, 0, "vendor");
+    assert_eq!(test.pages_at(HOUR, 0), ["unanswered"]);
+}
+
+#[test]
+fn the_copy_of_an_info_alert_reaches_the_fallback_of_the_schedule() {
+    let edits = [
+        (", on_failure: {receiver: spare, after: 30s}", ""),
+        ("fallback: chat", "fallback: spare"),
+    ];
+    let mut test = firing(1, &edits);
+    test.post_at(0.0, "A/a", 0.0, 0.0);
+    test.post_labels(
+        0,
+        &[json!({"alertname": "A", "instance": "b", "severity": "info"})],
+        0.0,
+        DAY,
+    );
+    test.set("max", responds(500, None, 0.0));
+    test.page_at(20.0, 0, "network");
+    test.until(HOUR);
+    assert_eq!(test.signs("spare"), "+320");
 }
 
 #[test]

@@ -141,6 +141,11 @@ impl Overdue {
         self.pages.contains_key(&hash)
     }
 
+    fn lists_of(&self, hash: u64) -> impl Iterator<Item = &(List, Timestamp)> {
+        let own = self.lists_by_alert.range((hash, 0)..=(hash, usize::MAX));
+        own.map(|(_, index)| &self.lists[*index])
+    }
+
     /// Returns why the fallback needs an alert, if it does. It has got all pages before `paged_at`.
     pub(super) fn need(
         &self,
@@ -156,8 +161,7 @@ impl Overdue {
         }
         let firing = (&Firing::of_alert(cx, entry), &entry.alert);
         let (mut since, mut people) = (None, Vec::new());
-        for (_, index) in self.lists_by_alert.range((hash, 0)..=(hash, usize::MAX)) {
-            let (list, list_end) = &self.lists[*index];
+        for (list, list_end) in self.lists_of(hash) {
             let at = self.pending.get(&list.key).expect("it lacks a page").since.max(paged_at);
             if let Some(from) = digest.needed_from(cx, &self.pending, firing, (list, at)) {
                 since = earliest(since, Some(from.max(*list_end)));
@@ -288,9 +292,12 @@ impl Overdue {
             return (entry.mark != Mark::Suppressed).then_some(Timestamp::EPOCH);
         }
         let sent_at = last.sent_at(hash);
+        // The pages of other schedules with this fallback say nothing about those that fail.
+        let failing = sorted(self.lists_of(hash).map(|(list, _)| list.on_call.clone()).collect());
+        let failing = if digest.is_default { &failing } else { &digest.replaced };
         // The last step, handoff or new firing after the fallback's notification, up to a time.
         let last_due = |until: Timestamp| {
-            let page = due::last_page(cx, entry, &digest.replaced, &(sent_at..until));
+            let page = due::last_page(cx, entry, failing, &(sent_at..until));
             let is_new = firing::started_after(&entry.alert, sent_at + POST_SPREAD);
             let starts_at = entry.alert.starts_at.at;
             let new_firing = (is_new && starts_at <= until).then_some(starts_at);

@@ -10,7 +10,11 @@ use campana_base::{cow_slab::Sorted, time::Timestamp};
 use campana_labels::Severity;
 use campana_model::{
     alert::{Alert, firing::is_posted_resolved},
+    digest_key::failed_receiver,
     nflog::{Key, KeyKind, Pending, hashes::has},
+    on_call::escalation::RoundStep,
+    page_label::is_page,
+    route::Route,
 };
 
 use super::digest::{Digest, Unreached};
@@ -62,16 +66,27 @@ impl List {
     ) -> Option<Timestamp> {
         let Some(place) = &self.place else { return Some(Timestamp::EPOCH) };
         let (schedule, group_key) = (cx.schedule(), &self.key.group_key);
-        let round = schedule.round(&place.source, (firing.hash, alert), at);
-        let mut end = round.iter().map(|step| step.ends_at).max().unwrap_or_default();
+        let round_at = |at| schedule.round(&place.source, (firing.hash, alert), at);
+        let end_of = |round: &[RoundStep<'_>]| {
+            round.iter().map(|step| step.ends_at).fold(Timestamp::EPOCH, Ord::max)
+        };
+        let round = round_at(at);
         let due = round.iter().filter(|step| step.due_at <= schedule.now);
         let selecting = due.clone().filter(|step| {
             schedule.roster().selects(step.receiver, &self.key.receiver, self.selected_at)
         });
-        let Some(own) = selecting.max_by_key(|step| step.after) else { return Some(end) };
+        let Some(own) = selecting.max_by_key(|step| step.after) else {
+            return Some(end_of(&round));
+        };
         if *own.receiver != place.step {
             return None;
         }
+        // A step from before the handoff to this person has not answered for them.
+        let follows = |key: &Key| {
+            let entry = cx.log.get(key).filter(|entry| entry.fires(firing.hash));
+            entry.is_none_or(|entry| Some(entry.sent_at(firing.hash)) >= own.handoff_at)
+        };
+        let mut failed_at = at;
         for step in due.filter(|step| step.after > own.after) {
             // The team channel of an `on_call` receiver does not count.
             let is_plain = schedule.schedules.target(step.receiver).is_none();
@@ -79,14 +94,14 @@ impl List {
             let keys = keys_of(plain, group_key.clone());
             for key in keys.chain(list_keys(cx, step.receiver, group_key)) {
                 match pending.get(&key).filter(|own| has(&own.alerts, firing.hash)) {
-                    // It may have worked in an earlier round, and has the same time as a person.
-                    Some(failing) => end = end.max(failing.since),
-                    None if has_got(cx, (firing, alert), &key) => return None,
+                    // It may have spared the fallback until a later round.
+                    Some(failing) => failed_at = failed_at.max(failing.since),
+                    None if has_got(cx, (firing, alert), &key) && follows(&key) => return None,
                     None => {}
                 }
             }
         }
-        Some(end)
+        Some(end_of(&round_at(failed_at)))
     }
 }
 
@@ -124,7 +139,13 @@ impl Digest {
             let feeder = self.feeders.get(&key.group_key);
             return Vec::from_iter(feeder.and_then(|first| own_list(first, None)));
         }
-        let sources = config.tree.routes_of(&key.group_key).map(|route| &route.receiver);
+        // Routes for day and night can share the key, and only one of them has its steps now.
+        let mut routes = Vec::from_iter(config.tree.routes_of(&key.group_key));
+        let is_active = |route: &&Route| config.muted_by(route, cx.state.now.wall).is_empty();
+        if routes.iter().any(is_active) {
+            routes.retain(is_active);
+        }
+        let sources = routes.into_iter().map(|route| &route.receiver);
         let places = sources.flat_map(|source| {
             let steps = schedule.on_call_receivers(source);
             steps.map(|step| (step, Place { source: source.clone(), step: step.clone() }))
@@ -147,7 +168,8 @@ impl Digest {
         let is_in_other_digest = || {
             let current = self.current_receivers(cx);
             let mut others = cx.log.digest_keys().into_iter().filter(|key| {
-                key.group_key != self.group_key
+                failed_receiver(&key.group_key)
+                    .is_some_and(|name| cx.state.config.sets_on_failure(name))
                     && current.iter().any(|own| own.name == key.receiver)
             });
             others.any(|key| firing.has_page(cx, key) || has_firing(key))
@@ -162,7 +184,7 @@ impl Digest {
     pub(super) fn declines(&self, cx: &Context<'_>, hash: u64, alert: &Alert) -> bool {
         self.is_default
             && ((alert.is_resolved(cx.state.now.wall) && is_posted_resolved(alert))
-                || Severity::of(&alert.labels) == Severity::Info
+                || (Severity::of(&alert.labels) == Severity::Info && !is_page(&alert.labels))
                 || has_resolved_original(cx, hash))
     }
 }
