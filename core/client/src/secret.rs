@@ -123,14 +123,11 @@ impl Field for TemplateUrl {
                 Ok(())
             }
             Some(text) if text.contains("{{") => {
-                // The error message could quote the template, and so a key in it. As in
-                // Alertmanager, only Go's built-in functions are accepted here; the others work in
-                // a URL that is read from a file.
-                campana_template::Set::check_bare(text).map_err(|_| {
+                // The error message could quote the template, and so a key in it.
+                campana_template::Set::check_syntax(text).map_err(|_| {
                     at.fail(
-                        "invalid template syntax: the URL is not a valid template with Go's \
-                         built-in functions; check its {{ }} actions, and use url_file if it needs \
-                         other functions, such as toUpper",
+                        "invalid template syntax: the URL is not a valid template; check its \
+                         {{ }} actions and the names of its functions",
                     )
                 })?;
                 self.0 = Secret::new(text);

@@ -5,6 +5,7 @@ mod comment;
 mod dash;
 mod logic;
 mod reach;
+mod same_key;
 mod sender;
 mod settings;
 #[cfg(test)]
@@ -89,9 +90,13 @@ pub fn lint_warnings(config: &Config, text: &[u8]) -> Vec<Warning> {
 /// Checks the routes, inhibit rules and receivers as they are resolved.
 pub(super) fn resolved(config: &Config) -> Vec<Finding> {
     let document = config.document.as_deref();
-    let mut linter = Linter { document, found: Vec::new(), pairs_left: LINT_PAIRS_MAX };
+    let mut linter =
+        Linter { document, found: Vec::new(), reachable: Vec::new(), pairs_left: LINT_PAIRS_MAX };
     let root = config.tree.root();
     linter.route(&config.tree, root, "route", &mut Vec::new());
+    for (path, text) in same_key::check(&config.tree, &linter.reachable) {
+        linter.warn(&path, text);
+    }
     for (i, rule) in config.inhibit_rules.iter().enumerate() {
         linter.rule(rule, &format!("inhibit_rules[{i}]"));
     }
@@ -133,6 +138,8 @@ const OPSGENIE: &str = "Opsgenie shuts down on 5 April 2027; Jira Service Manage
 struct Linter<'d> {
     document: Option<&'d Node>,
     found: Vec<Finding>,
+    /// The routes that an alert can reach, with their paths.
+    reachable: Vec<(RouteId, String)>,
     /// How many more pairs of routes may be compared.
     pairs_left: usize,
 }
@@ -230,6 +237,7 @@ impl Linter<'_> {
         for matcher in route.matchers.iter().filter(|matcher| logic::is_always(matcher)) {
             self.warn(path, matches_every_alert(matcher));
         }
+        self.reachable.push((route.id, path.into()));
         self.timing(tree, route, path);
         for (i, id) in route.children.iter().enumerate() {
             let child = tree.route(*id);

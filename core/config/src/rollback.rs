@@ -7,9 +7,11 @@ use alloc::{format, string::String, vec::Vec};
 
 use campana_client::schema::Warning;
 use campana_labels::{Mode, is_classic_name, parse};
+use campana_model::interval::{MonthRange, parse_month_range};
 use campana_template::{Set, Symbol, symbols};
 use campana_yaml::{Cursor, Log, Node, ProblemKind};
 
+use self::versions::UNRELEASED;
 use crate::{
     Config, TemplateFile,
     declarations::MAIN,
@@ -99,6 +101,9 @@ impl Target {
     fn lacks(&self, feature: &str, since: Option<u32>) -> Option<String> {
         match since {
             None => Some(format!("only campana has {feature}; remove it")),
+            Some(UNRELEASED) => {
+                Some(format!("Alertmanager 0.35 and earlier refuse {feature}; remove it"))
+            }
             Some(since) => (since > self.minor).then(|| {
                 self.naming_version(&format!(
                     "{feature} needs Alertmanager 0.{since} or later; remove it"
@@ -169,9 +174,11 @@ impl Target {
         }
         if place.section == "webhook_config" && place.key.name == "url" && text.contains("{{") {
             found.extend(self.lacks("a template in this URL", Some(31)));
-            if symbols(text).iter().any(|(_, it)| *it == Symbol::Function("routeLabels".into())) {
-                found.push("Alertmanager refuses routeLabels in this URL; use .RouteLabels".into());
-            }
+        }
+        if let ("webhook_config", "url") | ("opsgenie_responder", "type") =
+            (place.section, place.key.name)
+        {
+            found.extend(self.functions_at_load_time(text));
         }
         if place.type_name == "matcher" && parse::matchers(Mode::Classic, text).is_err() {
             found.extend(self.lacks("the UTF-8 syntax of this matcher", Some(27)));
@@ -184,6 +191,9 @@ impl Target {
         if place.key.name == "months" && text.split(':').any(is_no_month) {
             found.extend(self.refuses("this month", 35, "use 1 to 12"));
         }
+        if place.key.name == "months" && parse_month_range(text).is_ok_and(MonthRange::wraps) {
+            found.extend(self.lacks("a range that continues after December", Some(UNRELEASED)));
+        }
         if place.key.name == "weekdays" && wraps_around(text) {
             found.extend(self.lacks("a range that continues after Saturday", Some(35)));
         }
@@ -194,6 +204,17 @@ impl Target {
         let has_own = ["api_url", "app_token", "app_token_file"].iter().any(|it| is_set(slack, it));
         (is_true(slack, "update_message") || is_true(slack, "post_updates_to_thread"))
             && (is_set(slack, "api_url_file") || self.has_slack_url_file && !has_own)
+    }
+
+    /// Describes the functions that the target has, but refuses in a setting that it parses with
+    /// only Go's own.
+    fn functions_at_load_time(&self, text: &str) -> impl Iterator<Item = String> {
+        symbols(text).into_iter().filter_map(|(_, symbol)| {
+            let Symbol::Function(name) = symbol else { return None };
+            let exists = versions::of_function(&name).is_some_and(|since| since <= self.minor);
+            self.lacks(&format!("the template function {name} in this key"), Some(UNRELEASED))
+                .filter(|_| exists && !versions::is_go_function(&name))
+        })
     }
 
     fn template(&self, text: &str) -> Vec<(usize, String)> {
@@ -211,6 +232,7 @@ impl Target {
                     | "PageNote" | "WithoutPageNote" => None,
                     "NotificationReason" => Some(32),
                     "RouteLabels" | "Join" => Some(34),
+                    "GroupKey" | "Aggregation" => Some(UNRELEASED),
                     _ => return None,
                 };
                 self.lacks(&format!("the template field .{name}"), since)

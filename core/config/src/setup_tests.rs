@@ -263,6 +263,42 @@ receivers:
 }
 
 #[test]
+fn a_rollback_finds_what_alertmanager_has_not_released() {
+    let text = br#"route: {receiver: a}
+time_intervals: [{name: t, time_intervals: [{months: ['november:february', '1:3']}]}]
+receivers:
+- name: a
+  discord_configs:
+  - {webhook_url: 'http://a/', color: blue}
+  - {webhook_url: 'http://a/', title: '{{ template "discord.default.color" . }}'}
+  webhook_configs:
+  - url: 'http://a/{{ .Status | toUpper | urlquery }}'
+  - {url: 'http://a/', payload: {a: '{{ .GroupKey | toUpper }}'}}
+  - url: 'http://a/{{ .Aggregation }}{{ .CommonLabels.GroupKey }}'
+  opsgenie_configs:
+  - {api_key: k, responders: [{name: '{{ toLower "N" }}', type: '{{ toLower "TEAM" }}'}]}
+"#;
+    let config = load_routing(text, &Settings::default()).expect("valid");
+    assert_eq!(config.original.matches(" color: ").count(), 1, "{}", config.original);
+    let found = Rollback::of(&config, "m", text, &[], 35).obstacles;
+    let expected = [
+        ("m:2:", "a range that continues after December"),
+        ("m:6:", "the key color"),
+        ("m:7:", "the template \"discord.default.color\""),
+        ("m:9:", "the template function toUpper in this key"),
+        ("m:10:", "the template field .GroupKey"),
+        ("m:11:", "the template field .Aggregation"),
+        ("m:13:", "the template function toLower in this key"),
+    ];
+    assert_eq!(found.len(), expected.len(), "{found:#?}");
+    for (start, feature) in expected {
+        let end = format!("Alertmanager 0.35 and earlier refuse {feature}; remove it");
+        let is_listed = found.iter().any(|line| line.starts_with(start) && line.ends_with(&end));
+        assert!(is_listed, "{feature}: {found:#?}");
+    }
+}
+
+#[test]
 fn a_rollback_finds_add_duration_with_the_time_first() {
     let main = b"{route: {receiver: a}, receivers: [{name: a}]}";
     let config = load_routing(main, &Settings::default()).expect("valid");

@@ -238,6 +238,7 @@ impl Dispatcher {
         Notification {
             receiver: flush.route.receiver.clone(),
             group_key: group.key.clone(),
+            aggregation: Some(flush.route.aggregation),
             group_labels: group.labels.clone(),
             route_labels: Labels::empty(),
             alerts: state.copy(alerts),

@@ -32,6 +32,8 @@ pub struct Data<'a> {
     pub external_url: &'a str,
     /// The group's key.
     pub group_key: &'a str,
+    /// The aggregation ID of the group's route.
+    pub(crate) aggregation: Option<u64>,
     /// In a summary of old pages, when its alerts fired.
     pub(crate) past_period: Option<&'a str>,
     /// Whether templates get the alerts of heartbeats without the output of their jobs.
@@ -100,6 +102,7 @@ impl<'a> Data<'a> {
             route_labels: &notification.route_labels,
             external_url: &notification.external_url,
             group_key: &notification.group_key,
+            aggregation: notification.aggregation,
             past_period: None,
             omits_job_output: false,
             alerts,

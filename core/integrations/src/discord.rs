@@ -31,8 +31,21 @@ use crate::{
 const TITLE_MAX: usize = 256;
 const DESCRIPTION_MAX: usize = 4096;
 const CONTENT_MAX: usize = 2000;
-/// The colours of the embed: firing, resolved.
-const COLORS: [i64; 2] = [0x99_2d_22, 0x2e_cc_71];
+/// The named colors of an embed.
+const COLORS: [(&str, i64); 7] = [
+    ("red", RED),
+    ("green", GREEN),
+    ("grey", 0x95_a5_a6),
+    ("yellow", 0xf1_c4_0f),
+    ("orange", 0xe6_7e_22),
+    ("blue", 0x34_98_db),
+    ("purple", 0x9b_59_b6),
+];
+const RED: i64 = 0x99_2d_22;
+const GREEN: i64 = 0x2e_cc_71;
+/// The default of `color`. The printed configuration omits it, because Alertmanager 0.35 and the
+/// programs that use its loader reject the key.
+const DEFAULT_COLOR: &str = r#"{{ template "discord.default.color" . }}"#;
 
 schema! {
     /// Posts a message with one embed to Discord. Either `webhook_url` or `webhook_url_file` is
@@ -54,6 +67,9 @@ schema! {
         /// Body of the embed.
         pub message: String = r#"{{ template "discord.default.message" . }}"#.to_string()
             => templated(),
+        /// Color of the embed: `red`, `green`, `grey`, `yellow`, `orange`, `blue`, `purple` or
+        /// `#RRGGBB`. Any other result gives red while an alert fires, and then green.
+        pub color: String => templated().or_derived("the template `discord.default.color`"),
         /// Display name of the sender.
         pub username: String,
         /// URL of the sender's avatar.
@@ -74,6 +90,23 @@ fn is_discord_name(name: &str) -> bool {
     !name.is_empty() && !name.contains("discord") && !name.contains("clyde")
 }
 
+/// Returns the RGB value of a color's name or of `#RRGGBB`, in any case.
+fn parse_color(text: &str) -> Option<i64> {
+    let text = text.trim();
+    let Some(digits) = text.strip_prefix('#') else {
+        return COLORS
+            .iter()
+            .find(|(name, _)| name.eq_ignore_ascii_case(text))
+            .map(|(_, rgb)| *rgb);
+    };
+    let is_rgb = digits.len() == 6 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+    i64::from_str_radix(digits, 16).ok().filter(|_| is_rgb)
+}
+
+fn is_color_or_blank(text: &str) -> bool {
+    text.trim().is_empty() || parse_color(text).is_some()
+}
+
 impl Service for DiscordConfig {
     const NAME: &'static str = "discord";
 
@@ -83,6 +116,7 @@ impl Service for DiscordConfig {
         ("title", &[Chars(TITLE_MAX)]),
         ("content", &[Chars(CONTENT_MAX)]),
         ("message", &[RequiredUnless(&["title", "content"]), Chars(DESCRIPTION_MAX)]),
+        ("color", &[Valid("a color name or #RRGGBB", is_color_or_blank)]),
         ("username", &[Valid("a name without discord or clyde", is_discord_name), Chars(80)]),
         (
             "avatar_url",
@@ -124,8 +158,10 @@ impl Service for DiscordConfig {
         let content = render.message("content", &self.content, &form);
         let form = FieldFormat::lines(Markup::Markdown, DESCRIPTION_MAX);
         let description = render.message("message", &self.message, &form);
+        let template = if self.color.is_empty() { DEFAULT_COLOR } else { &self.color };
+        let color = parse_color(&render.optional("color", template, ""));
         render.finish()?;
-        let color = COLORS[usize::from(!context.is_firing())];
+        let color = color.unwrap_or(if context.is_firing() { RED } else { GREEN });
         let embed = Object::new()
             .text("title", &title)
             .text("description", &description)
@@ -149,4 +185,42 @@ fn with_wait_param(url: &str) -> String {
         return url.to_string();
     }
     Url::new(url).extended("", &[("wait", "true")])
+}
+
+#[cfg(test)]
+mod tests {
+    use campana_client::{Secret, SessionInput};
+
+    use super::*;
+    use crate::{
+        Kind, Step,
+        fixture::{attempt, firing, job, resolved},
+    };
+
+    #[test]
+    fn an_unusable_color_gives_that_of_the_status() {
+        for (color, alert, expected) in [
+            ("", firing("A"), RED),
+            ("", resolved("A"), GREEN),
+            (" Blue\n", resolved("A"), 0x34_98_db),
+            (r#"{{ if eq .Status "firing" }}#00Ff10{{ end }}"#, firing("A"), 0x00_ff_10),
+            (r#"{{ if eq .Status "firing" }}#00Ff10{{ end }}"#, resolved("A"), GREEN),
+            ("#fff", firing("A"), RED),
+            ("#+12345", firing("A"), RED),
+            ("pink", resolved("A"), GREEN),
+            ("{{ .Nope }}", firing("A"), RED),
+        ] {
+            let config = DiscordConfig {
+                webhook_url: SecretUrl(Secret::new("http://discord.example/")),
+                color: color.into(),
+                ..DiscordConfig::default()
+            };
+            let job = job([alert].into(), Kind::Discord(config.into()), HttpConfig::default());
+            let Step::Send(exchange) = attempt().step(&job, SessionInput::Start) else {
+                panic!("{color:?} is sent")
+            };
+            let body: serde_json::Value = serde_json::from_slice(&exchange.body).expect("JSON");
+            assert_eq!(body["embeds"][0]["color"], expected, "{color:?}");
+        }
+    }
 }

@@ -52,6 +52,7 @@ pub fn notification(receiver: &str, alerts: Vec<NotificationAlert>) -> Notificat
     Notification {
         receiver: receiver.into(),
         group_key: "{}:{}".into(),
+        aggregation: None,
         group_labels: Labels::empty(),
         route_labels: Labels::empty(),
         alerts: alerts.into(),

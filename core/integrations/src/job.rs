@@ -29,6 +29,8 @@ pub struct Notification {
     pub receiver: Arc<str>,
     /// The group's key, part of the notification log's keys.
     pub group_key: Arc<str>,
+    /// The aggregation ID of the group's route; `None` if the notification is not of one group.
+    pub aggregation: Option<u64>,
     /// The labels that the alerts are grouped by.
     pub group_labels: Labels,
     /// The route's labels, rendered.

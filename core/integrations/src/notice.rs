@@ -50,7 +50,7 @@ fn with_text(kind: &Kind, title: &str, annotation: &str) -> Option<NoticeSetting
     let plain = &*format!("{{{{ .CommonAnnotations.{annotation} }}}}");
     let inert = &*format!("{{{{ .CommonAnnotations.{annotation} {DEFUSE} }}}}");
     match kind {
-        Kind::Discord(own) => derive!(own, [], {title: title, message: inert}, content),
+        Kind::Discord(own) => derive!(own, [], {title: title, message: inert}, content, color),
         Kind::Email(own) => {
             let mut headers = own.headers.clone();
             headers.retain(|name, _| ["To", "Cc", "From", "Reply-To"].contains(&&**name));

@@ -107,7 +107,7 @@ impl Responder {
             ));
         }
         if self.kind.contains("{{") {
-            return Set::check_bare(&self.kind).map_err(|error| {
+            return Set::check_syntax(&self.kind).map_err(|error| {
                 at.fail(format!("opsGenieConfig responder type is not a valid template: {error}"))
             });
         }

@@ -638,6 +638,8 @@ pub fn template_data(data: &Data<'_>) -> campana_template::Data {
         ),
         route_labels: Kv::of_labels(data.route_labels, &Kv::default()),
         external_url: data.external_url.into(),
+        group_key: data.group_key.into(),
+        aggregation: data.aggregation.map_or_else(Text::default, |id| format!("{id:016x}").into()),
         alerts: Some(alerts.into()),
     }
 }
@@ -669,5 +671,19 @@ mod tests {
         assert!(title(long).contains("exceeded 500 steps"));
         assert!(title(long).contains("exceeded 50 steps"));
         assert_eq!(title("{{ .Status }}"), "firing");
+    }
+
+    #[test]
+    fn the_key_and_the_aggregation_of_the_group_are_fields_but_not_in_json() {
+        let kind = Kind::Webhook(WebhookConfig::default().into());
+        let mut job = job(vec![firing("Down")], kind, HttpConfig::default());
+        Arc::make_mut(&mut job.notification).aggregation = Some(0xabc);
+        let mut render = Render::new(Data::new(&job), &job.templates, Timestamp::EPOCH);
+        let template = "{{ .GroupKey }} {{ .Aggregation }}";
+        assert_eq!(render.text(template), "{}:{} 0000000000000abc");
+        assert_eq!(job.templates.static_errors(template, false, render.value()), []);
+        let json = render.text("{{ toJson . }}");
+        assert!(json.ends_with(r#""externalURL":"http://am.example:9093"}"#), "{json}");
+        assert!(!json.contains("groupKey") && !json.contains("aggregation"), "{json}");
     }
 }

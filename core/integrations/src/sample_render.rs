@@ -293,6 +293,7 @@ pub(crate) fn job(
         notification: Arc::new(Notification {
             receiver: receiver.clone(),
             group_key: "{}:{alertname=\"Trial\"}".into(),
+            aggregation: Some(1),
             group_labels,
             route_labels: Labels::empty(),
             alerts: Vec::from(entries).into(),

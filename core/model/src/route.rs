@@ -13,7 +13,7 @@ mod tests;
 use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use campana_base::{id::RouteId, map::Map};
+use campana_base::{hash::Xxh64, id::RouteId, map::Map};
 use campana_labels::{Labels, Matcher, Matchers, index::Index};
 
 use crate::page_label::{self, PAGE_LABEL};
@@ -102,6 +102,8 @@ pub struct Route {
     pub key: Arc<str>,
     /// Like the key, with the index among its siblings after each step: `{}/{a="b"}/0`. Unique.
     pub path: Arc<str>,
+    /// The hash of the key, the receiver and `group_by`, which templates read as `.Aggregation`.
+    pub aggregation: u64,
     /// The child routes, in the order they are tried.
     pub children: Vec<RouteId>,
 }
@@ -356,6 +358,7 @@ fn page_route(root: &Route, id: RouteId, receiver: Arc<str>, id_pattern: &str) -
     let key = Arc::<str>::from(format!("{}/{{{PAGE_LABEL}=~\"{id_pattern}\"}}", root.key));
     Route {
         id,
+        aggregation: aggregation(&key, &receiver, &group_by),
         parent: None,
         receiver,
         matchers: Matchers::default(),
@@ -392,13 +395,13 @@ fn resolve(draft: Draft, id: RouteId, above: Option<&Route>, position: usize) ->
     };
     let mut labels = above.map(|above| above.labels.clone()).unwrap_or_default();
     labels.extend(draft.labels);
+    let receiver =
+        draft.receiver.or_else(|| above.map(|above| above.receiver.clone())).unwrap_or_default();
     Route {
         id,
+        aggregation: aggregation(&key, &receiver, &group_by),
         parent: above.map(|above| above.id),
-        receiver: draft
-            .receiver
-            .or_else(|| above.map(|above| above.receiver.clone()))
-            .unwrap_or_default(),
+        receiver,
         matchers,
         continues: draft.continues,
         group_by,
@@ -412,4 +415,21 @@ fn resolve(draft: Draft, id: RouteId, above: Option<&Route>, position: usize) ->
         path: Arc::from(path),
         children: Vec::new(),
     }
+}
+
+/// Returns the ID that Alertmanager gives the groups of routes with these options.
+fn aggregation(key: &str, receiver: &str, group_by: &GroupBy) -> u64 {
+    let mut hash = Xxh64::new(0);
+    let mut add = |part: &str| {
+        hash.update(part.as_bytes());
+        hash.update(&[0xff]);
+    };
+    add(key);
+    add(receiver);
+    match group_by {
+        GroupBy::All => add("..."),
+        GroupBy::Names(names) if names.is_empty() => add(""),
+        GroupBy::Names(names) => names.iter().for_each(|name| add(name)),
+    }
+    hash.digest()
 }

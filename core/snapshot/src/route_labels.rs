@@ -30,6 +30,7 @@ impl View {
         let notification = Notification {
             receiver: route.receiver.clone(),
             group_key: group.key.clone(),
+            aggregation: Some(route.aggregation),
             group_labels: group.labels.clone(),
             route_labels: Labels::empty(),
             alerts: alerts.into(),

@@ -84,9 +84,8 @@ impl Search<'_> {
     /// Takes a field of the data.
     fn field(&mut self, name: &str) {
         self.found = self.found.max(match name {
-            "ExternalURL" | "GroupLabels" | "NotificationReason" | "Receiver" | "RouteLabels" => {
-                AlertUse::None
-            }
+            "Aggregation" | "ExternalURL" | "GroupKey" | "GroupLabels" | "NotificationReason"
+            | "Receiver" | "RouteLabels" => AlertUse::None,
             "CommonAnnotations" | "CommonLabels" | "Status" => AlertUse::Summary,
             _ => AlertUse::Each,
         });

@@ -18,6 +18,8 @@ const FIELDS: Lenient = Lenient::new(
         "alerts",
         "notification_reason",
         "externalURL",
+        "groupKey",
+        "aggregation",
         "startsAt",
         "endsAt",
         "generatorURL",
@@ -41,6 +43,8 @@ struct RawData {
     route_labels: RawKv,
     #[serde(rename = "externalURL")]
     external_url: String,
+    group_key: String,
+    aggregation: String,
 }
 
 type RawKv = Option<alloc::collections::BTreeMap<String, String>>;
@@ -110,6 +114,8 @@ impl Data {
             common_annotations: kv(raw.common_annotations),
             route_labels: kv(raw.route_labels),
             external_url: raw.external_url.into(),
+            group_key: raw.group_key.into(),
+            aggregation: raw.aggregation.into(),
         })
     }
 }

@@ -117,6 +117,7 @@ fn bodies() -> String {
     };
     let plain = "__text_alert_list";
     let color = r#"{{ if eq .Status "firing" }}danger{{ else }}good{{ end }}"#;
+    let discord_color = r#"{{ if eq .Status "firing" }}red{{ else }}green{{ end }}"#;
     let described = format!("{VALUES}\n{}", both("\n", "", plain, ""));
     let wechat = format!(
         "{{{{ template \"__subject\" . }}}}\n{described}\nAlertmanagerUrl:\n\
@@ -150,6 +151,7 @@ fn bodies() -> String {
             &step("markdown", &markdown),
         ),
         (&["slack.default.color", "mattermost.default.color"], &color.into()),
+        (&["discord.default.color"], &discord_color.into()),
         (&["jira.default.priority"], &priority()),
     ] {
         out.extend(names.iter().map(|name| define(name, body)));

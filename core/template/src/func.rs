@@ -168,17 +168,6 @@ pub(super) fn lookup(name: &str) -> Option<&'static Function> {
     found.ok().map(|i| &FUNCTIONS[i])
 }
 
-/// Go's built-in functions.
-const GO: [&str; 18] = [
-    "and", "call", "eq", "ge", "gt", "html", "index", "js", "le", "len", "lt", "ne", "not", "or",
-    "print", "printf", "println", "slice",
-];
-
-/// Finds one of Go's built-in functions.
-pub(super) fn lookup_go(name: &str) -> Option<&'static Function> {
-    lookup(name).filter(|_| name == "urlquery" || GO.contains(&name))
-}
-
 #[cfg(test)]
 mod tests {
     use super::FUNCTIONS;

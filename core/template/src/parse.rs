@@ -31,11 +31,6 @@ type Result<T> = core::result::Result<T, ParseError>;
 /// # Errors
 /// The source has a syntax error or exceeds the nesting limit.
 pub(super) fn parse(name: &str, text: &str) -> Result<Vec<Tree>> {
-    parse_with(name, text, func::lookup)
-}
-
-/// Parses a source that may call only the functions that `lookup` finds.
-pub(super) fn parse_with(name: &str, text: &str, lookup: Lookup) -> Result<Vec<Tree>> {
     let source = Arc::new(Source { name: name.into(), text: text.into() });
     let mut parser = Parser {
         lexer: Lexer::new(text),
@@ -47,7 +42,6 @@ pub(super) fn parse_with(name: &str, text: &str, lookup: Lookup) -> Result<Vec<T
         range_depth: 0,
         depth: 0,
         action_line: 0,
-        lookup,
     };
     let root = parser.root()?;
     parser.add(name.into(), root)?;
@@ -65,11 +59,7 @@ struct Parser<'a> {
     range_depth: usize,
     depth: usize,
     action_line: usize,
-    lookup: Lookup,
 }
-
-/// Finds a function by its name.
-type Lookup = fn(&str) -> Option<&'static func::Function>;
 
 /// The action that ended a list.
 #[derive(Clone, Copy, PartialEq)]
@@ -539,7 +529,7 @@ impl Parser<'_> {
         let token = self.next_non_space();
         let kind = match token.kind {
             Kind::Identifier => {
-                if (self.lookup)(&token.text).is_none() {
+                if func::lookup(&token.text).is_none() {
                     let name = quote::quote(&token.text);
                     return self.error(format!("function {name} not defined"));
                 }

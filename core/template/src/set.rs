@@ -13,7 +13,7 @@ use crate::{
     defaults,
     env::Env,
     error::{ExecError, ParseError},
-    exec, func, html,
+    exec, html,
     memo::Memo,
     parse, symbols,
     value::Value,
@@ -100,13 +100,12 @@ impl Set {
         Self { changes: Some(Arc::new(changes)), ..self.clone() }
     }
 
-    /// Checks that a string is a valid template with only Go's built-in functions, which is how
-    /// Alertmanager parses some settings at load time.
+    /// Checks that a string is a valid template, with any of the functions.
     ///
     /// # Errors
     /// The string is not such a template.
-    pub fn check_bare(text: &str) -> Result<(), ParseError> {
-        parse::parse_with("", text, func::lookup_go).map(drop)
+    pub fn check_syntax(text: &str) -> Result<(), ParseError> {
+        parse::parse("", text).map(drop)
     }
 
     /// Adds the templates of a source, which is named after its file. A later definition replaces

@@ -230,8 +230,7 @@ impl<'a> Walk<'a> {
             let call = method.call.ok().filter(|_| method.params.is_empty())?;
             return call(value, &[]).ok();
         }
-        let fields = value.fields().unwrap_or_default();
-        if let Some((_, field)) = fields.into_iter().find(|(known, _)| *known == name) {
+        if let Some(field) = value.field(name) {
             return Some(field);
         }
         if let Some(field) = exec::computed_field(value, name, value, None) {

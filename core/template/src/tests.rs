@@ -128,7 +128,7 @@ fn default_templates_render_as_recorded() {
 #[test]
 fn every_default_template_exists() {
     let set = Set::with_defaults();
-    assert_eq!(set.names().filter(|name| name.contains("default.")).count() + 6, 64);
+    assert_eq!(set.names().filter(|name| name.contains("default.")).count() + 6, 65);
 }
 
 /// Fragments of valid and invalid templates.

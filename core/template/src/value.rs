@@ -210,6 +210,10 @@ pub struct Data {
     pub route_labels: Kv,
     /// The external URL of this server, without a trailing slash.
     pub external_url: Text,
+    /// The group's key.
+    pub group_key: Text,
+    /// The ID of the matchers, the receiver and `group_by` of the group's route.
+    pub aggregation: Text,
 }
 
 /// An alert as templates see it.
@@ -418,6 +422,8 @@ impl Value {
             (Self::Data(data), "CommonAnnotations") => Field::Kv(&data.common_annotations),
             (Self::Data(data), "RouteLabels") => Field::Kv(&data.route_labels),
             (Self::Data(data), "ExternalURL") => Field::Text(&data.external_url),
+            (Self::Data(data), "GroupKey") => Field::Text(&data.group_key),
+            (Self::Data(data), "Aggregation") => Field::Text(&data.aggregation),
             _ => return None,
         })
     }
@@ -443,7 +449,8 @@ pub(super) enum Field<'a> {
     Alerts(Option<&'a Arc<[Arc<Alert>]>>),
 }
 
-// The fields of each struct, in the order in which they are printed.
+// The fields of each struct, in the order in which they are printed. As in Alertmanager 0.35, the
+// printed data has neither `GroupKey` nor `Aggregation`, since it can be the body of a webhook.
 const PAIR_FIELDS: [&str; 2] = ["Name", "Value"];
 const ALERT_FIELDS: [&str; 7] =
     ["Status", "Labels", "Annotations", "StartsAt", "EndsAt", "GeneratorURL", "Fingerprint"];

@@ -121,6 +121,7 @@ pub(crate) fn job(config: &Config, integration: &Arc<Integration>) -> Job {
         notification: Arc::new(Notification {
             receiver: "x".into(),
             group_key: "{}:{}".into(),
+            aggregation: None,
             group_labels: Labels::empty(),
             route_labels: Labels::empty(),
             alerts: vec![entry].into(),

@@ -152,6 +152,7 @@ impl Case {
             notification: Arc::new(Notification {
                 receiver: "x".into(),
                 group_key: format!("{{}}:{}", self.group).into(),
+                aggregation: None,
                 group_labels: self.group.clone(),
                 route_labels: Labels::empty(),
                 alerts: self.alerts.clone().into(),

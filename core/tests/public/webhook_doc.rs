@@ -52,6 +52,7 @@ fn post(config: &Config) -> Exchange {
         notification: Arc::new(Notification {
             receiver: "x".into(),
             group_key: "{}:{alertname=\"DiskFull\"}".into(),
+            aggregation: None,
             group_labels: Labels::from_pairs([("alertname", "DiskFull")]),
             route_labels: Labels::empty(),
             alerts: vec![sample_alert()].into(),

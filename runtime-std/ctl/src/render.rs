@@ -98,6 +98,7 @@ fn sample(now: Timestamp) -> Data {
         common_annotations: kv(&[&COMMON_ANNOTATIONS]),
         route_labels: Kv::default(),
         external_url: "https://example.com".into(),
+        ..Data::default()
     }
 }
 

@@ -245,6 +245,7 @@ fn notification() -> Notification {
     Notification {
         receiver: "team-checkout".into(),
         group_key: "{}:{alertname=\"HighRequestLatency00000\"}".into(),
+        aggregation: None,
         group_labels: Labels::from_pairs([("alertname", "HighRequestLatency00000")]),
         route_labels: Labels::empty(),
         alerts: host.0.engine.snapshot().view().alerts.iter().map(notified).collect(),

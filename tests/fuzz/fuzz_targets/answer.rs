@@ -94,6 +94,7 @@ fn notification() -> Arc<Notification> {
     Arc::new(Notification {
         receiver: "r".into(),
         group_key: "{}:{alertname=\"A\"}".into(),
+        aggregation: None,
         group_labels: labels,
         route_labels: Labels::empty(),
         alerts: Arc::from(vec![notified]),

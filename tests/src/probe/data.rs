@@ -84,6 +84,7 @@ pub(super) fn notification(
     Ok(Notification {
         receiver: receiver.into(),
         group_key: request.text_or("group_key", &format!("{{}}:{group_labels}"))?.into(),
+        aggregation: None,
         route_labels: request.get("route_labels").map_or(Ok(Labels::empty()), labels)?,
         group_labels,
         alerts: notified.collect(),

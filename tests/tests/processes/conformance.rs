@@ -96,7 +96,14 @@ const DATA: &str =
     "Printing the whole template data omits Alertmanager's private field `routeLabelsRendered`";
 
 /// The errors of Alertmanager for files that campana still loads, and the reason.
-const LOADS_DESPITE: [&str; 2] = ["is not a valid month: out of range", "output requires a name"];
+const LOADS_DESPITE: [(&str, &str); 4] = [
+    ("is not a valid month: out of range", RELEASED),
+    ("output requires a name", RELEASED),
+    ("is before start month", UNRELEASED),
+    (r#"invalid template syntax: template: :1: function "toUpper""#, UNRELEASED),
+];
+const UNRELEASED: &str = "Month ranges that wrap, and Alertmanager's functions in a webhook's URL, \
+     load as on its main branch";
 const RELEASED: &str = "Months outside 1 to 12 and unnamed outputs of the event recorder load, as in \
      Alertmanager 0.33";
 
@@ -342,8 +349,11 @@ fn replay() -> BTreeMap<String, Tally> {
             let ours = evaluate(question);
             let op = question["op"].as_str().expect("an op");
             let error = pair["response"]["error"].as_str().unwrap_or_default();
-            if ours["ok"] == true && LOADS_DESPITE.iter().any(|it| error.contains(it)) {
-                tallies.entry(op.to_owned()).or_default().add(Verdict::Intended(RELEASED));
+            if ours["ok"] == true
+                && let Some((_, reason)) =
+                    LOADS_DESPITE.iter().find(|(part, _)| error.contains(part))
+            {
+                tallies.entry(op.to_owned()).or_default().add(Verdict::Intended(reason));
                 continue;
             }
             let (mut theirs, their_parts) = parts(normalize(pair["response"].clone()));

@@ -80,6 +80,26 @@ fn shadowed_routes_are_found() {
 }
 
 #[test]
+fn routes_with_one_key_and_other_options_get_one_warning_that_is_not_strict() {
+    let text = "route:
+  receiver: a
+  routes:
+  - {matchers: [a=1, b=2], continue: true, group_wait: 30s}
+  - {matchers: [a=1, b=2], continue: true, group_wait: 1s, receiver: b}
+  - {matchers: [b=2, a=1], continue: true, group_by: [c]}
+  - {match: {a: 1, b: 2}, repeat_interval: 1h}
+receivers: [{name: a}, {name: b}]";
+    assert_one_warning(
+        &lints(text),
+        "7:5: route.routes[3]: ",
+        "receiver \"a\" as route.routes[0] and route.routes[2], but differs in group_by, \
+         repeat_interval;",
+    );
+    let config = crate::load_config(text.as_bytes(), &Default::default()).expect("valid");
+    assert_eq!((config.warnings.len(), config.untold.len()), (1, 0));
+}
+
+#[test]
 fn contradictory_matchers_are_found() {
     for conditions in [
         "'a=\"x\"', 'a=\"y\"'",

@@ -82,7 +82,8 @@ keys! {
         /// Days or ranges, such as `1:5`. Negative days count from the end of the month: `-1` is
         /// the last day.
         DaysOfMonth = "days_of_month": ["string"],
-        /// English month names, numbers from 1 to 12, or ranges, such as `january:march`.
+        /// English month names, numbers from 1 to 12, or ranges, such as `january:march` or
+        /// `november:february`.
         Months = "months": ["string"],
         /// Years or ranges, such as `2026:2028`.
         Years = "years": ["string"],

@@ -3,13 +3,16 @@
 /// The oldest version for which the tables hold, which is that of Debian 12.
 const OLDEST: u32 = 25;
 
-/// All template functions, including Go's.
+/// The version of the features that Alertmanager has merged, but not released.
+pub(super) const UNRELEASED: u32 = u32::MAX;
+
+const GO_FUNCTIONS: &str =
+    "and call eq ge gt html index js le len lt ne not or print printf println slice urlquery";
+
+/// All template functions.
 const FUNCTIONS: &[(u32, &str)] = &[
-    (
-        OLDEST,
-        "and call eq ge gt html index join js le len lt match ne not or print printf println \
-         reReplaceAll safeHtml slice stringSlice title toLower toUpper urlquery",
-    ),
+    (OLDEST, GO_FUNCTIONS),
+    (OLDEST, "join match reReplaceAll safeHtml stringSlice title toLower toUpper"),
     (26, "trimSpace"),
     (28, "date humanizeDuration since tz"),
     (30, "safeUrl toJson urlUnescape"),
@@ -26,6 +29,7 @@ const TEMPLATES: &[(u32, &str)] = &[
     (28, "discord.default.content jira.default. msteamsv2.default. rocketchat.default."),
     (32, "mattermost.default. slack.default.color"),
     (30, "mattermost.default.text"),
+    (UNRELEASED, "discord.default.color"),
 ];
 
 /// The later keys, by section. The keys inside a later section need no row.
@@ -104,11 +108,16 @@ const KEYS: &[(u32, &str, &str)] = &[
     (35, "sigv4", "session_name tags"),
     (35, "slack_config", "post_updates_to_thread"),
     (35, "telegram_config", "timeout"),
+    (UNRELEASED, "discord_config", "color"),
 ];
 
 /// Returns `None` for a function that only campana has.
 pub(super) fn of_function(name: &str) -> Option<u32> {
     FUNCTIONS.iter().find(|row| row.1.split(' ').any(|it| it == name)).map(|row| row.0)
+}
+
+pub(super) fn is_go_function(name: &str) -> bool {
+    GO_FUNCTIONS.split(' ').any(|known| known == name)
 }
 
 pub(super) fn of_template(name: &str) -> u32 {

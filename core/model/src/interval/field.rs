@@ -195,8 +195,8 @@ pub fn parse_day_of_month_range(text: &str) -> Result<DayOfMonthRange, IntervalE
     Ok(range)
 }
 
-/// An inclusive range of months. Numbers outside 1 to 12 are accepted, as Alertmanager long did,
-/// and match no month.
+/// An inclusive range of months, which may wrap around the end of the year. In one that does not,
+/// numbers outside 1 to 12 are accepted, as Alertmanager long did, and match no month.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct MonthRange {
     begin: i64,
@@ -209,9 +209,15 @@ impl MonthRange {
         1 <= self.begin && self.end <= 12
     }
 
+    /// Returns whether the range continues after December.
+    pub const fn wraps(self) -> bool {
+        self.begin > self.end
+    }
+
     /// Returns whether a month (1 to 12) lies in the range.
     pub const fn contains(self, month: u8) -> bool {
-        self.begin <= month as i64 && month as i64 <= self.end
+        let (has_begun, is_before_end) = (self.begin <= month as i64, month as i64 <= self.end);
+        if self.wraps() { has_begun || is_before_end } else { has_begun && is_before_end }
     }
 }
 
@@ -221,10 +227,10 @@ impl fmt::Display for MonthRange {
     }
 }
 
-/// Reads `may`, `5`, `january:march` or `1:3`: English names in any case, or numbers.
+/// Reads `may`, `5`, `november:february` or `1:3`: English names in any case, or numbers.
 ///
 /// # Errors
-/// A month is neither a name nor a number, or the range ends before it begins.
+/// A month is neither a name nor a number, or a range that wraps has an end outside 1 to 12.
 pub fn parse_month_range(text: &str) -> Result<MonthRange, IntervalError> {
     let (begin, end) = parse_range(text, |name| {
         let month = MONTHS.iter().position(|known| *known == name);
@@ -233,16 +239,11 @@ pub fn parse_month_range(text: &str) -> Result<MonthRange, IntervalError> {
             None => parse_number(name).map_err(|_| MemberError::Month(name.into())),
         }
     })?;
-    if begin > end {
-        let name = |month: i64| {
-            let index = usize::try_from(month - 1).ok();
-            index.and_then(|index| MONTHS.get(index)).copied().unwrap_or_default()
-        };
-        let begin = name(begin);
-        let end = name(end);
-        return Err(IntervalError(format!("end month {end} is before start month {begin}")));
+    let range = MonthRange { begin, end };
+    match [begin, end].into_iter().find(|month| range.wraps() && !(1..=12).contains(month)) {
+        Some(month) => Err(IntervalError(format!("{month} is not a valid month: out of range"))),
+        None => Ok(range),
     }
-    Ok(MonthRange { begin, end })
 }
 
 /// Years, both ends included.

@@ -139,6 +139,15 @@ fn an_empty_list_never_matches_and_a_missing_one_always() {
 }
 
 #[test]
+fn months_wrap_around_the_end_of_the_year() {
+    let winter = parse_month_range("November:february").expect("valid");
+    assert_eq!(Vec::from_iter((1..=12).filter(|month| winter.contains(*month))), [1, 2, 11, 12]);
+    let of_2026 = "[{months: ['11:2'], years: ['2026']}]";
+    let days = ["2026-01-15", "2026-03-01", "2026-12-31", "2027-01-15"];
+    assert_eq!(days.map(|day| is_active(of_2026, day)), [true, false, true, false]);
+}
+
+#[test]
 fn days_count_from_either_end_of_the_month() {
     let in_range =
         |range: &str, at: &str| is_active(&alloc::format!("[{{days_of_month: ['{range}']}}]"), at);
@@ -215,11 +224,8 @@ fn errors_have_alertmanagers_messages() {
         "strconv.Atoi: parsing \"99999999999999999999\": value out of range"
     );
     assert_eq!(error(parse_month_range("Jan")), "jan is not a valid month");
-    assert_eq!(
-        error(parse_month_range("august:may")),
-        "end month may is before start month august"
-    );
-    assert_eq!(error(parse_month_range("13:0")), "end month  is before start month ");
+    assert_eq!(error(parse_month_range("august:0")), "0 is not a valid month: out of range");
+    assert_eq!(error(parse_month_range("13:0")), "13 is not a valid month: out of range");
     assert!(parse_month_range("0:13").is_ok() && parse_year_range("-5").is_ok());
     assert_eq!(error(parse_year_range("2022:2020")), "end year 2020 is before start year 2022");
     assert_eq!(error(parse_location("Foo/Bar")), "unknown time zone Foo/Bar");

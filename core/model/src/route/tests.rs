@@ -305,3 +305,15 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_aggregation_is_that_of_alertmanager() {
+    let of = |group_by: GroupBy| {
+        let root =
+            Draft { receiver: Some("r".into()), group_by: Some(group_by), ..Draft::default() };
+        Tree::new(root).root().aggregation
+    };
+    assert_eq!(of(GroupBy::Names(["b".into(), "a".into()].into())), 0x9e31_fa06_d017_b797);
+    assert_eq!(of(GroupBy::default()), campana_base::hash::xxh64(b"{}\xffr\xff\xff"));
+    assert_eq!(of(GroupBy::All), campana_base::hash::xxh64(b"{}\xffr\xff...\xff"));
+}

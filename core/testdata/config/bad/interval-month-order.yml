@@ -3,4 +3,4 @@ receivers: [{name: a}]
 time_intervals:
 - name: t
   time_intervals:
-  - months: ['may:august', 'august:may']
+  - months: ['may:august', 'august:0']

@@ -194,6 +194,7 @@ impl Fallbacks {
             notification: Arc::new(Notification {
                 receiver: receiver.name.clone(),
                 group_key: digest.group_key.clone(),
+                aggregation: None,
                 group_labels: digest_labels(&digest.failed),
                 route_labels: Labels::empty(),
                 alerts,

@@ -307,6 +307,7 @@ impl ReceiverTests {
             receiver: receiver.name.clone(),
             // Unique, so that services do not deduplicate one test against another.
             group_key: format!("test/{}:{group_labels}", now.wall.as_nanos()).into(),
+            aggregation: None,
             group_labels,
             route_labels: Labels::empty(),
             alerts: [alert].into(),

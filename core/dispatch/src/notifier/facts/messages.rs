@@ -150,6 +150,7 @@ pub(crate) fn notification_of(
     Notification {
         receiver: key.receiver.clone(),
         group_key: key.group_key.clone(),
+        aggregation: group.map(|group| config.tree.route(group.route).aggregation),
         group_labels: group.map_or_else(Labels::empty, |group| group.labels.clone()),
         route_labels: group.map_or_else(Labels::empty, |group| group.route_labels.clone()),
         alerts: cx.state.copy(alerts),

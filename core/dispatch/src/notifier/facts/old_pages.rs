@@ -154,7 +154,8 @@ pub(crate) fn in_group_of(cx: &Context<'_>, route: &Route, page: &OldPage) -> Ol
     let mut page = page.clone();
     page.group_labels = route.group_labels(&page.copy.alert.labels);
     page.key.group_key = route.group_key(&page.group_labels).into();
-    let alone = notification_of(&page, Arc::default());
+    let mut alone = notification_of(&page, Arc::default());
+    alone.aggregation = Some(route.aggregation);
     let templates = cx.state.config.template_set();
     (page.route_labels, _) =
         route_labels::render(&route.labels, &alone, &templates, cx.state.now.wall);
@@ -166,6 +167,7 @@ pub(crate) fn notification_of(page: &OldPage, external_url: Arc<str>) -> Notific
     Notification {
         receiver: page.key.receiver.clone(),
         group_key: page.key.group_key.clone(),
+        aggregation: None,
         group_labels: page.group_labels.clone(),
         route_labels: page.route_labels.clone(),
         alerts: [page.as_firing()].into(),

@@ -57,6 +57,7 @@ fn first_notifications(
     groups.into_iter().map(move |(key, (group_labels, members))| Notification {
         receiver: route.receiver.clone(),
         group_key: key.into(),
+        aggregation: Some(route.aggregation),
         group_labels,
         route_labels: Labels::empty(),
         alerts: members.into(),

@@ -198,6 +198,7 @@ fn notices(
     let notification = Notification {
         receiver: receiver.name.clone(),
         group_key: format!("{{}}/handoff:{}", alert.alert.labels).into(),
+        aggregation: None,
         group_labels: alert.alert.labels.clone(),
         route_labels: Labels::empty(),
         alerts: [alert].into(),

@@ -57,6 +57,7 @@ pub(crate) fn compose(
     let notification = Notification {
         receiver: first.key.receiver.clone(),
         group_key: group_key.into(),
+        aggregation: None,
         group_labels,
         route_labels,
         alerts: alerts.into_values().collect(),

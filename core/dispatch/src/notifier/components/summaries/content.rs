@@ -65,6 +65,7 @@ pub(super) fn merge<'a>(parts: impl Iterator<Item = Part<'a>>) -> Option<Merged>
         Reason::FirstNotification
     };
     summary.group_key = SUMMARY_KEY.into();
+    summary.aggregation = None;
     summary.alerts = alerts.into_values().cloned().collect();
     news.kind = NewsKind::StormSummary;
     news.new = Some(sorted(new).into());
