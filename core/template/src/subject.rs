@@ -12,6 +12,9 @@ pub(super) const FALLBACK_LABEL: &str = "undelivered";
 /// The label with the ID of a page by hand, which says nothing to a reader.
 pub(super) const PAGE_LABEL: &str = "campana_page";
 
+/// The label with the rule's name in Grafana's `DatasourceNoData` and `DatasourceError`.
+const RULE_LABEL: &str = "rulename";
+
 /// The labels that name the affected object, the most specific first.
 const OBJECTS: [&str; 14] = [
     "persistentvolumeclaim",
@@ -131,6 +134,7 @@ fn difference(all: &[&Labels]) -> Option<Vec<String>> {
         return None;
     }
     let mut names = Vec::from_iter(all.iter().flat_map(|it| it.iter()).map(|it| it.0));
+    names.retain(|name| !is_internal(name));
     names.sort_by_key(|it| (IGNORED.contains(it), *it));
     names.dedup();
     let pair = |labels: &Labels, name: &str| {
@@ -175,11 +179,13 @@ fn subject(labels: &Kv, data: Option<&Data>) -> String {
     words(labels, data, &|_| false).join(" ")
 }
 
-/// Returns the name, the object, some details and the place of an alert.
+/// Returns the name, the rule, the object, some details and the place of an alert.
 fn words(labels: &Kv, data: Option<&Data>, omitted: &dyn Fn(&str) -> bool) -> Vec<String> {
     let value = |name: &str| if omitted(name) { None } else { own_value(labels, name) };
     let name = || value("alertname").unwrap_or_else(|| "Alert".into());
     let mut words = Vec::from_iter((!omitted("alertname")).then(name));
+    words.extend(value(RULE_LABEL));
+    words.dedup();
     words.extend(OBJECTS.into_iter().find_map(value));
 
     let is_grouped = |name: &str| data.is_some_and(|it| it.group_labels.value_of(name).is_some());
@@ -188,7 +194,8 @@ fn words(labels: &Kv, data: Option<&Data>, omitted: &dyn Fn(&str) -> bool) -> Ve
     // The name of a receiver test already says what its label `test=true` does.
     let is_test = || present(labels, "alertname") == Some("CampanaTest");
     details.retain(|it| {
-        !["alertname", "severity", FALLBACK_LABEL, PAGE_LABEL].contains(it)
+        !["alertname", "severity", FALLBACK_LABEL, PAGE_LABEL, RULE_LABEL].contains(it)
+            && !is_internal(it)
             && (*it != "test" || !is_test())
             && !PLACES.contains(it)
             && (is_grouped(it) || !OBJECTS.contains(it) && !IGNORED.contains(it))
@@ -207,6 +214,11 @@ fn words(labels: &Kv, data: Option<&Data>, omitted: &dyn Fn(&str) -> bool) -> Ve
     places.extend(value(FALLBACK_LABEL));
     words.extend((!places.is_empty()).then(|| format!("({})", places.join(", "))));
     words
+}
+
+/// Returns whether a label has an ID of its sender, such as Grafana, which no subject shows.
+fn is_internal(name: &str) -> bool {
+    name.starts_with("__") || matches!(name, "datasource_uid" | "ref_id")
 }
 
 fn present<'a>(set: &'a Kv, name: &str) -> Option<&'a str> {
@@ -249,6 +261,31 @@ mod tests {
         assert_eq!(
             [of("CampanaTest", "true"), of("Flaky", "login")],
             ["CampanaTest", "Flaky login"]
+        );
+    }
+
+    #[test]
+    fn an_alert_of_grafana_has_its_rule_and_no_id() {
+        let no_data = |rule_uid, team| {
+            Labels::from_pairs([
+                ("__alert_rule_namespace_uid__", "ef3k9x2m1qa0wd"),
+                ("__alert_rule_uid__", rule_uid),
+                ("alertname", "DatasourceNoData"),
+                ("datasource_uid", "PBFA97CFB590B2093"),
+                ("grafana_folder", "Infra"),
+                ("ref_id", "A"),
+                ("rulename", "CheckoutErrors"),
+                ("team", team),
+            ])
+        };
+        let all = [no_data("bf7h2c8z", "db"), no_data("c81kq0vn", "web")];
+        assert_eq!(subject_of(&all[0]), "DatasourceNoData CheckoutErrors Infra");
+        let labels = Kv::new(all[0].iter());
+        let grouped = Data { group_labels: labels.clone(), ..Data::default() };
+        assert_eq!(subject(&labels, Some(&grouped)), "DatasourceNoData CheckoutErrors Infra db");
+        assert_eq!(
+            subjects_of(&all.each_ref(), &|name| name == "alertname"),
+            ["CheckoutErrors Infra team=db", "CheckoutErrors Infra team=web"]
         );
     }
 
