@@ -82,6 +82,8 @@ pub struct Extensions {
     pub skipped: Vec<String>,
     /// The escalations and `on_call` keys, by receiver.
     pub steps: StepTable,
+    /// The receivers that a route names and the main file lacks.
+    pub(super) routed_receivers: Vec<String>,
     /// The path of each element of `receivers` and `channels`, by its tagged line and its column.
     receiver_starts: BTreeMap<(u32, u32), String>,
     origins: Arc<Origins>,
@@ -389,6 +391,12 @@ impl File {
             StepTable::new(&settings.escalations, &settings.schedules, team_channels.collect());
         settings.original = self.print(printed).into();
         settings
+    }
+
+    /// Returns those of the `routed` receivers that the main file lacks.
+    pub(super) fn new_among(&self, routed: &BTreeSet<&str>) -> Vec<String> {
+        let names = self.new_receivers.iter().map(|(name, _)| name);
+        names.filter(|name| routed.contains(name.as_str())).cloned().collect()
     }
 
     /// Warns about the escalations of receivers that no route notifies, and about routes that need

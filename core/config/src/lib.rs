@@ -49,6 +49,7 @@ pub mod settings;
 mod setup_tests;
 mod share;
 pub(crate) mod source;
+mod status_text;
 mod templates;
 mod tls;
 mod walk;
@@ -88,7 +89,7 @@ pub use self::{
 #[doc(hidden)]
 pub use self::{
     documents::split_documents, hold::has_settings, invisible::explain as explain_invisible,
-    rollback::Rollback,
+    rollback::Rollback, status_text::main_of_status_text,
 };
 pub use campana_client::schema::Warning;
 

@@ -50,7 +50,7 @@ pub(super) fn resolve(
     }
     checks.inherit(file);
     let original = Arc::from(dump::dump(file));
-    let extensions = extensions_file.resolve(file, &mut checks.problems);
+    let mut extensions = extensions_file.resolve(file, &mut checks.problems);
     let file = &*file;
     let names = checks.receiver_names(file);
     let intervals = checks.intervals(file);
@@ -78,6 +78,7 @@ pub(super) fn resolve(
     let tree = Tree::with_pages(draft(root), pageable);
     let mut used: BTreeSet<&str> = tree.iter().map(|route| &*route.receiver).collect();
     extensions_file.warn_of_receivers(&used);
+    extensions.routed_receivers = extensions_file.new_among(&used);
     for name in used.clone() {
         used.extend(extensions.steps.named(name).iter().map(|it| &**it));
     }

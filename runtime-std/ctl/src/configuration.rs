@@ -41,7 +41,7 @@ pub(crate) fn load_with(session: &Session, settings: Settings) -> Result<Config,
         None => {
             let config = status(session)?.config;
             let text = match session.optional(EXTENSIONS_FILE) {
-                Some(_) => with_extensions(session, config.original.into_bytes())?,
+                Some(_) => with_extensions(session, config.main().into_bytes())?,
                 None => config.joined().into_bytes(),
             };
             ("(the server's configuration)".to_owned(), text)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use campana_base::json::Lenient;
-use campana_config::{SERVER_EXTENSIONS, join_extensions};
+use campana_config::{SERVER_EXTENSIONS, join_extensions, main_of_status_text};
 use campana_core::time::{
     Stamp,
     rfc3339::{parse_api, write_millis},
@@ -303,11 +303,16 @@ pub(crate) struct Config {
 }
 
 impl Config {
+    /// Returns the main file, without the names of the extensions' receivers.
+    pub(crate) fn main(&self) -> String {
+        main_of_status_text(&self.original)
+    }
+
     /// Returns the main file and the extensions as one text.
     pub(crate) fn joined(&self) -> String {
         let Some(extensions) = &self.extensions else { return self.original.clone() };
         let text =
-            join_extensions(self.original.as_bytes(), SERVER_EXTENSIONS, extensions.as_bytes());
+            join_extensions(self.main().as_bytes(), SERVER_EXTENSIONS, extensions.as_bytes());
         String::from_utf8_lossy(&text).into()
     }
 }

@@ -205,6 +205,30 @@ fn the_printed_text_has_no_secret_and_loads_again() {
 }
 
 #[test]
+fn the_status_text_names_each_routed_receiver_and_loads_with_or_without_the_extensions() {
+    let more = "receivers:
+- {name: 'duty: db', labels: {team: db}, webhook_configs: [{url: 'http://duty.example/'}]}
+- {name: spare, log_configs: [{}]}";
+    for (main, names) in [
+        ("route: {receiver: 'duty: db'}", &["duty: db"][..]),
+        (
+            "{route: {receiver: a, routes: [{receiver: 'duty: db'}]}, receivers: [{name: a}]}",
+            &["a", "duty: db"],
+        ),
+        ("{route: {receiver: a}, receivers: [{name: a}]}", &["a"]),
+    ] {
+        let config = load(main, more).expect(main);
+        let text = config.status_text(None);
+        let alone = load_text(text.as_bytes()).expect(&text);
+        assert_eq!(Vec::from_iter(alone.receivers.iter().map(|receiver| &*receiver.name)), names);
+        let printed = crate::main_of_status_text(&text);
+        assert_eq!(printed, *config.original);
+        let again = load(printed, &*config.extensions().original).expect(&text);
+        assert_eq!(again.joined_original(), config.joined_original());
+    }
+}
+
+#[test]
 fn the_shareable_text_has_only_what_decides_about_notifications() {
     let text = load(MAIN, EXTENSIONS).expect("valid").joined_original();
     let shared = shareable(&format!("{text}access: {{grants: [{{users: [alice]}}]}}\n"));

@@ -267,9 +267,9 @@ fn status(site: &Site, view: &View, actor: Option<&Actor>) -> String {
         json.object(|json| cluster(json, view.cluster.as_deref()));
         json.key("config");
         json.object(|json| {
-            let [main, extensions] = view.config.printed_for(actor);
-            json.text("original", main);
+            json.text("original", &view.config.status_text(actor));
             if view.config.extensions().file.is_some() {
+                let [_, extensions] = view.config.printed_for(actor);
                 json.text("extensions", extensions);
             }
         });
