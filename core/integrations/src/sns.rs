@@ -9,6 +9,7 @@ mod profile;
 mod progress;
 mod sign;
 mod sigv4;
+mod sms;
 mod xml;
 
 use alloc::{
@@ -48,9 +49,8 @@ use crate::{
     service::{AttemptContext, NextAction, SavedState, Service},
 };
 
-/// The maximum size in bytes of a message, as documented by SNS, and of an SMS.
+/// The maximum size in bytes of a message, as documented by SNS.
 const MESSAGE_BYTES_MAX: usize = 262_144;
-const SHORT_MESSAGE_BYTES_MAX: usize = 1600;
 /// The limit of SNS for the subject. It also sizes a fallback message.
 const SUBJECT_MAX: usize = 99;
 const SEVERAL_TARGETS: &str = "SNS accepts one destination; only the first non-empty one of \
@@ -172,12 +172,13 @@ impl SnsConfig {
         let mut form = form("Publish", "2010-03-31");
         let mut put = |key: &str, text: String| drop(form.insert(key.to_string(), text));
         let (key, target) = self.target(render);
-        let max = if key == "PhoneNumber" { SHORT_MESSAGE_BYTES_MAX } else { MESSAGE_BYTES_MAX };
+        let is_sms = key == "PhoneNumber";
         // That template lists all annotations, and an SMS is neither private nor long.
-        if key == "PhoneNumber" && self.message == DEFAULT_MESSAGE {
+        if is_sms && self.message == DEFAULT_MESSAGE {
             render.omit_job_output();
         }
-        let lines = FieldFormat::lines(Markup::Plain, max);
+        let fallback_max = if is_sms { sms::UNITS_MAX } else { MESSAGE_BYTES_MAX };
+        let lines = FieldFormat::lines(Markup::Plain, fallback_max);
         let mut text = render.message("message", &self.message, &lines);
         let mut attributes = self.attributes(render);
         if key == "TopicArn" && target.ends_with(".fifo") {
@@ -193,17 +194,21 @@ impl SnsConfig {
         }
         // Attributes count toward the message limit, but not toward the SMS limit.
         let room = MESSAGE_BYTES_MAX.saturating_sub(attributes.iter().map(attribute_size).sum());
-        if text.len() > room.min(max) {
-            let mark = ("truncated".to_string(), "true".to_string());
-            let room = room.saturating_sub(attribute_size((&mark.0, &mark.1)));
-            render.warn(format!("message must be at most {} bytes; truncated", room.min(max)));
-            let fits = |text: &str| text.len() <= room.min(max);
-            text = render.shorten("message", &self.message, &lines, text, &fits);
-            text.truncate(text.floor_char_boundary(room.min(max)));
-            attributes.insert(mark.0, mark.1);
+        let fits = |text: &str, room: usize| text.len() <= room && (!is_sms || sms::fits(text));
+        if !fits(&text, room) {
+            let (name, value) = ("truncated".to_string(), "true".to_string());
+            let room = room.saturating_sub(attribute_size((&name, &value)));
+            let limit = if is_sms { sms::LIMITS.into() } else { format!("at most {room} bytes") };
+            render.warn(format!("message must be {limit}; truncated"));
+            text = render.shorten("message", &self.message, &lines, text, &|text| fits(text, room));
+            text.truncate(text.floor_char_boundary(room));
+            if is_sms {
+                sms::truncate(&mut text);
+            }
+            attributes.insert(name, value);
         }
-        if key == "PhoneNumber" {
-            text = render.introduce_summary(&self.message, &lines, text, &|it| it.len() <= max);
+        if is_sms {
+            text = render.introduce_summary(&self.message, &lines, text, &sms::fits);
         }
         put("Message", text);
         for (number, (name, value)) in attributes.into_iter().enumerate() {
@@ -538,20 +543,41 @@ mod tests {
         fixture::{attempt, firing, job},
     };
 
-    #[test]
-    fn attributes_count_toward_the_size_limit() {
-        let sigv4 = Sigv4 {
+    fn sigv4() -> Sigv4 {
+        Sigv4 {
             region: "eu-a-1".into(),
             access_key: "AK".into(),
             secret_key: Secret::new("SK"),
             ..Sigv4::default()
+        }
+    }
+
+    #[test]
+    fn an_sms_outside_the_gsm_alphabet_keeps_the_alerts_that_fit() {
+        let config = SnsConfig {
+            phone_number: "+10".into(),
+            message: ["{{ range .Alerts }}°", &"x".repeat(249), "{{ end }}"].concat(),
+            sigv4: sigv4(),
+            ..SnsConfig::default()
         };
+        let alerts = ["A", "B", "C", "D"].map(firing).into();
+        let job = job(alerts, Kind::Sns(config.into()), HttpConfig::default());
+        let Step::Send(exchange) = attempt().step(&job, SessionInput::Start) else {
+            panic!("it is sent")
+        };
+        let body = core::str::from_utf8(&exchange.body).expect("a form");
+        let expected = ["°", &"x".repeat(249)].concat().repeat(2) + "\n\n... and 2 more";
+        assert!(body.contains(&format!("&Message={}&", escape_query(&expected))), "{body}");
+    }
+
+    #[test]
+    fn attributes_count_toward_the_size_limit() {
         let config = SnsConfig {
             topic_arn: "t".into(),
             subject: String::new(),
             message: "x".repeat(MESSAGE_BYTES_MAX - 1000),
             attributes: [("note".to_string(), "y".repeat(2000))].into(),
-            sigv4,
+            sigv4: sigv4(),
             ..SnsConfig::default()
         };
         let job = job([firing("A")].into(), Kind::Sns(config.into()), HttpConfig::default());
