@@ -28,6 +28,16 @@ struct Notes {
 
 /// Prints the report.
 pub(crate) fn report(session: &Session) -> Result<(), Failure> {
+    let mark = match (session.switch("bom"), session.switch("csv")) {
+        (false, _) => "",
+        (true, true) => "\u{feff}",
+        (true, false) => return Err("--bom needs --csv".to_owned()),
+    };
+    print(&format!("{mark}{}", render(session)?))
+}
+
+/// Returns the report in the format of the flags.
+fn render(session: &Session) -> Result<String, Failure> {
     let zone = match session.optional("timezone") {
         Some(name) => LocalZone::parse(name)
             .ok_or_else(|| format!("--timezone: {name:?} is not a time zone such as Asia/Tokyo"))?,
@@ -45,7 +55,7 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
     {
         let client = Client::new(session)?;
         if is_restricted(&client) {
-            return print(&from_server(session, &client, (since, until), &zone)?);
+            return from_server(session, &client, (since, until), &zone);
         }
     }
     let lists_shifts = session.switch("shifts");
@@ -71,7 +81,7 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
     if lists_shifts {
         let report = ShiftReport::new(&histories, since..until, &clock, config.as_ref());
         report.is_covered().ok_or_else(no_record)?;
-        return print(&match session.output_format() {
+        return Ok(match session.output_format() {
             _ if session.switch("csv") => {
                 report.notes().iter().for_each(|note| session.warn(note));
                 report.csv()
@@ -82,7 +92,7 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
     }
     let report = Report::of_members(&histories, (since, until), &clock, config.as_ref());
     report.is_covered().ok_or_else(no_record)?;
-    print(&match session.output_format() {
+    Ok(match session.output_format() {
         _ if session.switch("csv") => report.csv(),
         OutputFormat::Json => report.json() + "\n",
         OutputFormat::Simple => align(&report.text(SHOWN_MAX)),

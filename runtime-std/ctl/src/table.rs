@@ -884,6 +884,7 @@ const REPORT: Command = Command {
             "List each shift, with its hours and firings, instead.",
         ),
         Flag::new("csv", Switch, "false", "Print CSV instead of the format of --output."),
+        Flag::new("bom", Switch, "false", "Begin the CSV with a byte order mark, for Excel."),
     ],
     values: values("members", "URLs, data directories or bundles of the members of a cluster."),
     ..Command::new("report", "Report noisy alerts, hours on call, and unused silences and routes.")

@@ -72,6 +72,10 @@ fn the_report_lists_noisy_alerts_and_unused_routes_and_silences() {
 
     let csv = report(&["--since=170m", &day, "--csv"]);
     assert!(csv.contains("\r\nalert,chat,'=1+1\\n,1,0,0,2,0,0,1,,,,,\r\n"), "{csv}");
+    let marked = report(&["--since=170m", &day, "--csv", "--bom"]);
+    assert!(csv.starts_with("kind,") && marked.starts_with("\u{feff}kind,"), "{marked}");
+    let error = ctl(directory.path(), &["report", &history, "--bom"]).failure();
+    assert!(error.contains("--bom needs --csv"), "{error}");
     // History does not cover the week before.
     let text = report(&[&day]);
     let line = text.lines().find(|line| line.contains("Flap ")).expect("a row");

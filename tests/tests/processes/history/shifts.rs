@@ -80,6 +80,8 @@ web,ann,{second}T00:00:00Z,{third}T00:00:00Z,24.00,false,0\r
     );
     assert_eq!(report(&[&since, &until, "--timezone=UTC", "--csv"]), expected);
     assert_eq!(served, expected);
+    let marked = report(&[&since, &until, "--timezone=UTC", "--csv", "--bom"]);
+    assert_eq!(marked, format!("\u{feff}{expected}"));
     let member = directory.path().to_str().expect("UTF-8");
     let twice = ["report", "--shifts", &since, &until, "--timezone=UTC", "--csv", member, member];
     assert_eq!(ctl(directory.path(), &twice).success(), expected, "each event counts once");
