@@ -24,7 +24,7 @@ pub use self::{
     process::Process,
     recorder::Recorder,
     text::{Family, Kind, Label, Page},
-    traffic::{ConcurrencyLimitReached, Traffic, handler_label, scrape},
+    traffic::{ConcurrencyLimitReached, RefusedPost, Traffic, handler_label, scrape},
 };
 pub use campana_base::metric::{Counter, FailureReason, Gauge, Histogram, SECONDS, Summary};
 

@@ -69,7 +69,7 @@ pub(crate) use self::{
 
 use campana_base::{id::AlertId, time::Timestamp};
 use campana_config::access::Actor;
-use campana_snapshot::{View, forecast::Forecast, noise::Clock};
+use campana_snapshot::{View, forecast::Forecast, metrics::RefusedPost, noise::Clock};
 use campana_storage::history::StoredHistory;
 
 /// The `Content-Security-Policy` of every page.
@@ -155,7 +155,7 @@ pub struct HttpInputs<'a> {
     /// The user, if there are access rules.
     pub(crate) actor: Option<&'a Actor>,
     /// The time and the status code of the last refused post.
-    pub(crate) refused_post: Option<(Timestamp, u16)>,
+    pub(crate) refused_post: Option<RefusedPost>,
     /// The form that the page shows again.
     pub(crate) refused_form: Option<&'a RefusedForm>,
 }

@@ -2,7 +2,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use campana_snapshot::metrics::Traffic;
+use campana_snapshot::metrics::{RefusedPost, Traffic};
 use campana_web::api::{Challenges, Head, RefusalLog, Response};
 
 use crate::{clock::Clock, log::Log};
@@ -56,10 +56,9 @@ impl Refusals {
 
     fn record(&self, head: &Head<'_>, response: &Response, traffic: &Mutex<Traffic>) {
         let now = self.clock.now();
-        traffic
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .record_refused_post(now.wall, response.status);
+        let permission = RefusalLog::permission(head);
+        let post = RefusedPost { at: now.wall, code: response.status, permission };
+        traffic.lock().unwrap_or_else(PoisonError::into_inner).record_refused_post(post);
         let mut limiter = self.limiter.lock().unwrap_or_else(PoisonError::into_inner);
         let event = limiter.record(now.instant, head, response);
         drop(limiter);

@@ -3,6 +3,7 @@
 use alloc::{collections::BTreeMap, string::String};
 
 use campana_base::time::Timestamp;
+use campana_config::access::Permission;
 
 use super::{
     Counter, Histogram, SECONDS,
@@ -21,6 +22,17 @@ pub struct ConcurrencyLimitReached {
     pub limit: u32,
 }
 
+/// A post of alerts or a beat that was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RefusedPost {
+    /// The time of the refusal.
+    pub at: Timestamp,
+    /// The status code.
+    pub code: u16,
+    /// The permission for its kind of request.
+    pub permission: Permission,
+}
+
 /// The metrics of the runtime's HTTP server, kept behind one lock.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Traffic {
@@ -29,8 +41,8 @@ pub struct Traffic {
     pub(super) exceeded: Counter,
     scrapes: BTreeMap<u16, Counter>,
     refused_posts: BTreeMap<u16, Counter>,
-    /// The time and the status code of the last refused post.
-    pub last_refused_post: Option<(Timestamp, u16)>,
+    /// The last refused post.
+    pub last_refused_post: Option<RefusedPost>,
     durations: BTreeMap<(&'static str, &'static str, u16), Histogram<11>>,
     sizes: BTreeMap<(&'static str, &'static str), Histogram<7>>,
 }
@@ -99,10 +111,10 @@ impl Traffic {
         }
     }
 
-    /// Counts a post of alerts or a beat that was refused with a status code.
-    pub fn record_refused_post(&mut self, now: Timestamp, code: u16) {
-        self.refused_posts.entry(code).or_default().increase();
-        self.last_refused_post = Some((now, code));
+    /// Counts a post of alerts or a beat that was refused.
+    pub fn record_refused_post(&mut self, post: RefusedPost) {
+        self.refused_posts.entry(post.code).or_default().increase();
+        self.last_refused_post = Some(post);
     }
 
     /// Puts the counts on a page.

@@ -7,6 +7,7 @@ use core::{mem, time::Duration};
 
 use campana_base::{event::Event, time::Instant};
 use campana_client::secret::MASK;
+use campana_config::access::Permission;
 
 use super::{Head, Response, head::parse_query, previews::is_preview};
 
@@ -48,6 +49,11 @@ impl RefusalLog {
                     path.starts_with(HEARTBEATS) && head.method != "OPTIONS" && !is_preview(head)
                 }
             }
+    }
+
+    /// Returns the permission for a request for which [`applies`](Self::applies) holds.
+    pub fn permission(head: &Head<'_>) -> Permission {
+        if api_path(head).starts_with(HEARTBEATS) { Permission::Beat } else { Permission::Post }
     }
 
     /// Records a response for which [`applies`](Self::applies) holds, and returns the event to log

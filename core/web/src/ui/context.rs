@@ -13,7 +13,9 @@ use campana_base::{
 use campana_config::{access::Actor, build::Build};
 use campana_labels::Mode;
 use campana_model::alert::Entry;
-use campana_snapshot::{View, forecast::Forecast, noise::Clock, prediction::Prediction};
+use campana_snapshot::{
+    View, forecast::Forecast, metrics::RefusedPost, noise::Clock, prediction::Prediction,
+};
 
 use super::filter::Filters;
 
@@ -44,7 +46,7 @@ pub(super) struct Context<'a> {
     /// The user, if there are access rules.
     pub(super) actor: Option<&'a Actor>,
     /// The time and the status code of the last refused post.
-    pub(super) refused_post: Option<(Timestamp, u16)>,
+    pub(super) refused_post: Option<RefusedPost>,
     /// The form that the page shows again.
     pub(super) refused_form: Option<&'a RefusedForm>,
 }

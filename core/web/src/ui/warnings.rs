@@ -11,7 +11,9 @@ use alloc::{
 use core::time::Duration;
 
 use campana_base::time::Timestamp;
+use campana_config::access::Permission;
 use campana_model::health::State;
+use campana_snapshot::metrics::RefusedPost;
 use maud::{Html, html};
 
 use super::{
@@ -121,15 +123,21 @@ fn naming(noun: &str, names: &[String], state: &str, anchor: &'static str) -> Op
 /// `grace_period`.
 fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
     let mut all = Vec::new();
-    if let Some((at, code)) = cx.refused_post.filter(|it| cx.now.since(it.0) < REFUSED_POST_SHOWN) {
+    if let Some(RefusedPost { at, code, permission }) = cx.refused_post
+        && cx.now.since(at) < REFUSED_POST_SHOWN
+    {
+        let (summary, request) = match permission {
+            Permission::Beat => ("A report to a heartbeat was refused", "A beat"),
+            _ => ("Incoming alerts were refused", "A post"),
+        };
         let fix = match code {
-            401 => "check the sender's token or password",
-            403 => "check that the sender has the permission post",
-            _ => "see the log for the reason",
+            401 => "check the sender's token or password".into(),
+            403 => format!("check that the sender has the permission {permission}"),
+            _ => "see the log for the reason".into(),
         };
         all.push(Warning {
-            summary: "Incoming alerts were refused".to_string(),
-            details: format!("A post got status {code} {} ago; {fix}", long(cx.now.since(at))),
+            summary: summary.to_string(),
+            details: format!("{request} got status {code} {} ago; {fix}", long(cx.now.since(at))),
             anchor: "",
         });
     }

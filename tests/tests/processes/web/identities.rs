@@ -105,6 +105,11 @@ pub(super) fn lockouts_and_removed_rules_are_reported(name: &'static str) {
     assert_eq!(status(&program, "POST /api/v2/alerts", &basic("ann:secret")), 403);
     assert!(counts(400, 0) && counts(401, 2) && counts(403, 1));
     assert!(["GET /", "GET /status"].iter().all(|it| text(it).contains("got status 403")));
+    assert!(text("GET /status").contains("the sender has the permission post"));
+    assert_eq!(status(&program, "POST /api/v2/heartbeats/job", &basic("ann:secret")), 403);
+    let page = text("GET /status");
+    assert!(page.contains("a heartbeat was refused") && page.contains("has the permission beat"));
+    assert!(!page.contains("has the permission post"));
     test.write("web.yml", &USERS.replace("bob:", "p:"));
     assert_eq!(text("POST /-/reload"), "");
 
