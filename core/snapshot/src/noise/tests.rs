@@ -55,6 +55,8 @@ enum Step {
     /// A notification about an alert, to a receiver.
     Sends(&'static str, &'static str),
     PeerSends(&'static str, &'static str),
+    /// A failed receipt with this error, and the minute of a message that has reached nobody.
+    Misses(&'static str, Option<u64>),
     /// An alert has been firing since this minute.
     Restates(&'static str, u64),
     /// A reload without bob.
@@ -107,6 +109,18 @@ fn write(writer: &mut Writer, now: Timestamp, step: Step) {
             };
             let now = now + Duration::from_secs(if is_own { 2 } else { 1 });
             writer.notified(now, &fields, [(hash(name), false)].into_iter());
+        }
+        Step::Misses(error, sent) => {
+            let fields = NotificationFields {
+                receiver: "ann-push",
+                integration: "webhook[0]",
+                group_key: "A",
+                reason: "",
+                error,
+                attempts: 0,
+                took_us: sent.map_or(0, |minute| now.since(at(minute)).as_micros() as u64),
+            };
+            writer.notified(now, &fields, [(hash("A"), false)].into_iter());
         }
         Step::BobLeaves => writer.config(now, 0, &FILES.replace("name: bob,", "name: cem,")),
     }
@@ -192,6 +206,36 @@ fn members_fill_each_others_gaps_and_count_each_event_once() {
     let twice = report(&[first(), first()]);
     assert_eq!(rows(&twice, "gaps", &["cause"]), json!([["stopped"]]));
     assert_eq!(rows(&twice, "onCall", &["seconds"]), json!([[6000], [3000]]));
+}
+
+#[test]
+fn members_count_each_missed_call_once() {
+    use Step::*;
+    // Nobody answers the first two calls, and the peer learns of the first late. One of two numbers
+    // answers the third.
+    let sender = [
+        (10, Fires("A")),
+        (11, Sends("A", "ann-push")),
+        (12, Misses("1: busy", Some(11))),
+        (13, Sends("A", "ann-push")),
+        (14, Misses("1: busy", Some(13))),
+        (15, Sends("A", "ann-push")),
+        (16, Misses("2: busy", None)),
+    ];
+    let peer = [
+        (10, Fires("A")),
+        (11, PeerSends("A", "ann-push")),
+        (13, PeerSends("A", "ann-push")),
+        (14, Misses("1: busy", Some(11))),
+        (14, Misses("1: busy", Some(13))),
+        (15, PeerSends("A", "ann-push")),
+        (17, Misses("2: busy", None)),
+    ];
+    for steps in [&[&sender][..], &[&sender, &peer], &[&peer, &sender, &peer]] {
+        let report = report(&Vec::from_iter(steps.iter().map(|own| member(&[(0, 180, *own)]))));
+        assert_eq!(rows(&report, "alerts", &["notifications", "failed"]), json!([[1, 3]]));
+        assert_eq!(rows(&report, "people", &["person", "pages"]), json!([["ann", 1]]));
+    }
 }
 
 #[test]

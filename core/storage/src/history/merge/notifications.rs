@@ -2,6 +2,8 @@
 //!
 //! The sender's record is complete. The others have what its log entry proves, at the time of its
 //! decision, and such a record counts only if the sender's is missing.
+//!
+//! Every member records a failed receipt, at the time at which it has learned of it.
 
 use alloc::{borrow::Cow, collections::BTreeMap, string::String, vec::Vec};
 use core::time::Duration;
@@ -13,6 +15,9 @@ use crate::history::{NotificationRecord, RecordedHistory};
 
 /// How far a peer's record may lie outside the sender's attempts, because their clocks differ.
 const SKEW_MAX: Duration = Duration::from_secs(60);
+
+/// How far two members' records of a failed receipt may differ in the time of the message.
+const ROUNDING_MAX: Duration = Duration::from_millis(10);
 
 /// How many notifications of a target are compared with a peer's record, from its time on.
 const CANDIDATES_MAX: usize = 100;
@@ -48,18 +53,11 @@ pub(super) fn merge(members: &[RecordedHistory]) -> Vec<Notification<'_>> {
 
 /// Adds a member's record to the notifications of its target, which are sorted by time.
 fn add<'a>(all: &mut Vec<Notification<'a>>, new: Notification<'a>, member: usize) {
-    // Two senders have sent two notifications, unless one history was given twice.
-    let tolerance = if new.record.is_by_peer() { SKEW_MAX } else { Duration::ZERO };
-    let first = all.partition_point(|known| known.at < new.at - tolerance);
-    let candidates = all[first..].iter_mut().take(CANDIDATES_MAX).filter(|known| {
-        !known.known_to.contains(&member)
-            && known.record.is_delivered() == new.record.is_delivered()
-            && if new.record.is_by_peer() {
-                known.distance(new.at) <= tolerance
-            } else {
-                known.at == new.at
-            }
-    });
+    let earliest = if new.record.attempts == 0 { new.began() - SKEW_MAX } else { new.at };
+    let first = all.partition_point(|known| known.at < earliest);
+    let candidates = all[first..].iter_mut().take(CANDIDATES_MAX);
+    let candidates =
+        candidates.filter(|known| !known.known_to.contains(&member) && known.is_same(&new));
     match candidates.min_by_key(|known| known.distance(new.at)) {
         Some(same) => same.known_to.push(member),
         None => all.insert(all.partition_point(|known| known.at <= new.at), new),
@@ -72,6 +70,32 @@ impl<'a> Notification<'a> {
         let key = history.text(record.group_key);
         let labels = group_key::labels(&key).unwrap_or(&key).into();
         (history.text(record.receiver), history.text(record.integration), labels)
+    }
+
+    /// Returns whether another member's record is of this notification.
+    fn is_same(&self, new: &Self) -> bool {
+        let (own, other) = (self.record, new.record);
+        let apart = |one: Timestamp, other: Timestamp| one.since(other).max(other.since(one));
+        if own.is_delivered() != other.is_delivered() {
+            false
+        } else if other.is_by_peer() {
+            self.distance(new.at) <= SKEW_MAX
+        } else if other.attempts > 0 {
+            // Two senders have sent two notifications, unless one history was given twice.
+            self.at == new.at
+        } else if own.attempts > 0 || self.history.error(own) != new.history.error(other) {
+            false
+        } else if own.took().is_zero() || other.took().is_zero() {
+            // Only the receipt of a message that has reached nobody has the message's age.
+            apart(self.at, new.at) <= SKEW_MAX
+        } else {
+            apart(self.began(), new.began()) <= ROUNDING_MAX
+        }
+    }
+
+    /// Returns the time of its first attempt or, for a failed receipt, of the message.
+    fn began(&self) -> Timestamp {
+        self.at - self.record.took()
     }
 
     /// Returns how far a time is from the period in which it was sent.
