@@ -43,6 +43,7 @@ mod error;
 pub mod excerpt;
 pub mod forecast;
 mod inhibitors;
+mod leavers;
 pub mod past;
 pub mod pending;
 pub mod reload;

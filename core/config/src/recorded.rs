@@ -4,10 +4,19 @@ use alloc::string::String;
 use core::time::Duration;
 
 use campana_labels::Mode;
+use campana_model::on_call::Schedules;
 
 use crate::{
     Config, ConfigError, Expansion, LoadOptions, Origin, Warnings, load_with, split_extensions,
 };
+
+impl Config {
+    /// Returns the people and schedules, for a replay that changes them.
+    #[doc(hidden)]
+    pub const fn schedules_mut(&mut self) -> &mut Schedules {
+        &mut self.extensions.schedules
+    }
+}
 
 /// Removes the last section of the main file, which no reader of history needs.
 pub fn without_event_recorder(text: &str) -> String {

@@ -21,7 +21,7 @@ pub mod metrics;
 pub mod noise;
 mod on_call;
 pub mod paged;
-mod past_rosters;
+pub mod past_rosters;
 mod past_shifts;
 pub mod prediction;
 pub mod request;

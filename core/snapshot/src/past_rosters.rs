@@ -23,7 +23,7 @@ type RosterKey = (String, LocalZone);
 /// configuration, and may be visited again.
 ///
 /// Returns the parts in which it is unknown who was on call. `loaded` saves loading itself again.
-pub(super) fn visit_rosters(
+pub fn visit_rosters(
     members: &[&RecordedHistory],
     period: Range<Timestamp>,
     loaded: Option<&Config>,

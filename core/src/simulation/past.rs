@@ -40,7 +40,7 @@ use self::{
     single_posts::SinglePosts,
     world::{Findings, ReplayWorld},
 };
-use super::{ReplayError, run::Run, simulation_settings};
+use super::{ReplayError, leavers::Leavers, run::Run, simulation_settings};
 use crate::engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD};
 
 /// Replay steps per batch: a few tenths of a second, so that notifications that wait for the same
@@ -144,7 +144,25 @@ impl Replay {
 
     /// Starts a script. The node's first turn runs when the replay is played.
     pub(crate) fn of(script: Arc<Script>, fixed: Option<Config>) -> Result<Self, ReplayError> {
-        let (world, first) = (ReplayWorld::new(&script), &script.first);
+        Self::in_world(ReplayWorld::new(&script), script, fixed)
+    }
+
+    /// Starts a script with the recorded configurations, less the people who have left.
+    pub(super) fn without(
+        script: Arc<Script>,
+        leavers: Option<Arc<Leavers>>,
+    ) -> Result<Self, ReplayError> {
+        let mut world = ReplayWorld::new(&script);
+        world.leavers = leavers;
+        Self::in_world(world, script, None)
+    }
+
+    fn in_world(
+        world: ReplayWorld,
+        script: Arc<Script>,
+        fixed: Option<Config>,
+    ) -> Result<Self, ReplayError> {
+        let first = &script.first;
         let now = Now { instant: FIRST, wall: first.wall };
         let node = start_node(now, (first, first.saved.clone()), fixed.as_ref(), &world)?;
         let run = Run { engine: node, world, now, inputs: VecDeque::from([Input::Timeout]) };

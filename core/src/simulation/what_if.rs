@@ -23,6 +23,7 @@ use campana_storage::history::{
 use super::{
     ReplayError,
     compare::{Comparison, compare_tallies, note_peers},
+    leavers::Leavers,
     past::{REPLAY_STOPS, Replay, Slot, load_routing, read_recorded_config},
     pending,
     tally::Tally,
@@ -110,7 +111,14 @@ impl Job {
             notes.push("no extensions file was given, so the server's extensions are kept".into());
         }
         notes.extend(settings::notes(history, &config));
-        let old = read_recorded_config(&replay_input.config, &replay_input.flags)?;
+        let mut old = read_recorded_config(&replay_input.config, &replay_input.flags)?;
+        let replayed = replay_input.begins..replay_input.ends;
+        let leavers = Leavers::find(history, replayed, &config, period.until).map(Arc::new);
+        if let Some(leavers) = &leavers {
+            leavers.remove_from(&mut old);
+            let names = leavers.names.iter().map(|name| String::from(&**name)).collect();
+            notes.extend(listed("both runs skip removed people whose rotations have ended", names));
+        }
         let is_trial = recorded::only_logs(&script, &old);
         if is_trial {
             notes.push(TRIAL_NOTE.into());
@@ -131,7 +139,7 @@ impl Job {
         let mut real = tally(&script, &old);
         real.add_notifications(history);
         check(&new_script, &config)?;
-        let before = Replay::of(script.clone(), None)?;
+        let before = Replay::without(script.clone(), leavers)?;
         let after = Replay::checked(new_script, config.clone(), candidate.lacks_templates)?;
         let sides = [(before, old_tally), (after, new_tally)];
         Ok(Self { script, config, sides, real, tail: None, recorded, notes, is_trial, heartbeats })

@@ -259,6 +259,9 @@ const DOWN: &str = "http://down.invalid/";
 const RECOVERS: &str = "http://recovers.invalid/";
 const OUTAGE: Duration = Duration::from_secs(200);
 
+/// The URL of a Twilio API at which a person answers every call.
+const ANSWERS: &str = "http://answers.invalid/";
+
 impl World for Files {
     fn carry_out(&mut self, now: Now, output: engine::Output) -> Option<Input> {
         match output {
@@ -274,6 +277,13 @@ impl World for Files {
                         && Duration::from_nanos(now.instant.as_nanos()) < OUTAGE =>
             {
                 Some(Input::Sent(id, Ok(HttpResponse { status: 500, ..HttpResponse::default() })))
+            }
+            engine::Output::Send(id, request, _) if request.url.expose().starts_with(ANSWERS) => {
+                let call = json!({
+                    "sid": "CA1", "status": "completed", "answered_by": "human", "duration": "25",
+                });
+                let body = call.to_string().into_bytes();
+                Some(Input::Sent(id, Ok(HttpResponse { status: 200, body, ..Default::default() })))
             }
             engine::Output::Log(Event::Notification { receiver, firing, .. }) => {
                 self.received.push(Received { at: now.wall, receiver, firing });

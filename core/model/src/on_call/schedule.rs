@@ -133,6 +133,23 @@ impl Schedules {
         self.people.values()
     }
 
+    /// Removes people as if the configuration lacked them. The rotations then skip them.
+    pub fn remove_people(&mut self, names: &BTreeSet<Arc<str>>) {
+        self.people.retain(|name, _| !names.contains(name));
+        self.owners.retain(|_, owner| owner.as_ref().is_none_or(|name| !names.contains(name)));
+        self.channels.clear();
+        self.index_channels();
+        self.index_absences();
+    }
+
+    /// Collects the absences of all schedules, once their channels are known.
+    pub fn index_absences(&mut self) {
+        let all = Vec::from_iter(self.iter().map(|schedule| Absences::of(schedule, self)));
+        for (schedule, absences) in self.schedules.values_mut().zip(all) {
+            schedule.absences = absences;
+        }
+    }
+
     /// Returns the person with this name.
     pub fn person(&self, name: &str) -> Option<&Person> {
         self.people.get(name)

@@ -65,10 +65,9 @@ fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
-fn retrying(receiver: &str, integration: &Integration, group_key: &str, ago: Duration) -> Detail {
+fn target(receiver: &str, integration: &Integration, group_key: &str) -> Target {
     let integration = integration_name(integration).to_string();
-    let target = Target { receiver: receiver.into(), integration, group_key: group_key.into() };
-    Detail::Retrying(target, micros(ago))
+    Target { receiver: receiver.into(), integration, group_key: group_key.into() }
 }
 
 /// Returns how long the next flush, which follows the current input, is overdue. The result is zero
@@ -98,7 +97,10 @@ impl History {
             Observation::Attempted(attempted) => self.record_attempt(cx, attempted),
             // A replay applies the limit itself, so this wait is not an outage.
             Observation::Delayed(_, Wait::Limit) => {}
-            Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
+            Observation::Delayed(id, Wait::Call) => self.record_wait(cx, *id, Detail::Queued),
+            Observation::Delayed(id, wait) if wait.is_receiver() => {
+                self.record_wait(cx, *id, |target| Detail::Retrying(target, 0))
+            }
             Observation::Finished(finished) => self.record_notification(cx, finished),
             Observation::FlushEnded(_, flush_result) => self.record_retained(cx, flush_result),
             Observation::Muted { flush } => self.record_mutes(cx, flush),
@@ -260,20 +262,22 @@ impl History {
         let Attempted { receiver, integration, group_key, took, .. } = attempted;
         self.last_attempt = *took;
         if attempted.attempt == 1 && attempted.retried.is_some() {
-            let detail = retrying(receiver, integration, group_key, *took);
+            let detail = Detail::Retrying(target(receiver, integration, group_key), micros(*took));
             self.note_detail(cx.now, detail);
         }
     }
 
     /// Records that a notification waits for its receiver.
-    fn record_throttled(&mut self, cx: &ObserverContext<'_>, id: DeliveryId) {
+    fn record_wait(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        id: DeliveryId,
+        kind: fn(Target) -> Detail,
+    ) {
         if let Some(plan) = cx.deliveries.plan(id) {
             let key = &plan.log_key;
-            let ago = Duration::ZERO;
-            self.note_detail(
-                cx.now,
-                retrying(&key.receiver, &plan.integration, &key.group_key, ago),
-            );
+            let target = target(&key.receiver, &plan.integration, &key.group_key);
+            self.note_detail(cx.now, kind(target));
         }
     }
 

@@ -247,7 +247,9 @@ impl Aliases {
     /// Rewrites a detail. The match is exhaustive, because a new one may name alerts or groups.
     pub(super) fn detail(&self, detail: &mut Detail) {
         match detail {
-            Detail::Retrying(target, _) => target.group_key = self.group_key(&target.group_key),
+            Detail::Retrying(target, _) | Detail::Queued(target) => {
+                target.group_key = self.group_key(&target.group_key);
+            }
             Detail::State(state) => self.state(state),
             Detail::Extended(alerts, _) => {
                 alerts.iter_mut().for_each(|alert| alert.hash = self.hash(alert.hash));

@@ -24,6 +24,7 @@ use campana_storage::history::script::Script;
 use crate::{
     engine::{Input, Output, Work, WorkResult},
     simulation::{
+        leavers::Leavers,
         logging_kind, replace_integrations,
         run::{World, successful_result},
         unsendable::{self, Unsendable},
@@ -62,6 +63,8 @@ pub(super) struct ReplayWorld {
     /// Whether template files of `real` are missing.
     pub(super) lacks_templates: bool,
     pub(super) findings: Findings,
+    /// The people to remove from each configuration.
+    pub(super) leavers: Option<Arc<Leavers>>,
 }
 
 /// Requests in this period fail immediately with `status`, or succeed when the period ends.
@@ -119,8 +122,10 @@ impl ReplayWorld {
         Self { slots, periods, ..Self::default() }
     }
 
-    /// Replaces the integrations of a configuration with ones that this world responds to.
-    pub(super) fn adapt(&self, config: Config) -> Config {
+    /// Replaces the integrations of a configuration with ones that this world responds to, and
+    /// removes the people who have left.
+    pub(super) fn adapt(&self, mut config: Config) -> Config {
+        self.leavers.iter().for_each(|leavers| leavers.remove_from(&mut config));
         replace_integrations(config, |receiver, integration| {
             let who =
                 IntegrationId { name: integration.name, index: integration.index }.to_string();

@@ -108,6 +108,8 @@ pub enum Detail {
     /// A post that can decide whether an alert without an end is a single post, and whether its
     /// next post is recorded too. Only a comparison with another configuration needs it.
     OpenPost(Post, bool),
+    /// A call waits for its turn at a phone. A replay delays it likewise, but it is no failure.
+    Queued(Target),
 }
 
 /// Whether an alert fires only because it was posted once and has escalation steps.

@@ -552,6 +552,7 @@ impl<'a> Builder<'a> {
             Detail::Retrying(target, ago_us) => {
                 return self.responses.retrying(target, now - Duration::from_micros(*ago_us));
             }
+            Detail::Queued(target) => return self.responses.delayed(target, now),
             Detail::Extended(alerts, has_changed) => Action::Extend(alerts.clone(), *has_changed),
             Detail::NewStart => return self.new_start = Some(now),
             Detail::Repeated => return self.is_repeated = true,

@@ -7,16 +7,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_config::settings::Settings;
+use campana_config::{join_extensions, settings::Settings};
 use campana_core::{
     engine::load_config,
     simulation::what_if::{Candidate, Job, Period},
-    time::Timestamp,
+    time::{Timestamp, rfc3339::utc_millis},
 };
 use campana_tests::drivers::Launcher;
 use serde_json::{Value, json};
 
-use super::{Output, ctl, json_of, recording::Recording};
+use super::{ANSWERS, Output, ctl, json_of, recording::Recording};
 
 campana_tests::on_both! {
     a_job_that_exceeds_its_budget_fails: "needs much CPU time",
@@ -141,6 +141,73 @@ fn a_loss_names_the_inhibit_rule_that_may_cause_it() {
 receivers:";
     let Output { out, .. } = what_if(recording.stop().path(), ["receivers:", rules], &[]);
     assert!(out.contains("inhibited by {alertname=\"Down\"} (inhibit_rules[1])"), "{out}");
+}
+
+#[test]
+fn a_removed_person_loses_pages_only_until_their_rotation_ends() {
+    const MAIN: &str = "route: {receiver: duty}\nreceivers: [{name: duty}]";
+    const FAY: &str = "- {name: fay, addresses: {push: fay}}\n";
+    const ROTATION: &str = "  - {from: 2020-01-06, every: 1d, people: [fay]}\n";
+    const DUTY: &str = "on_call: {schedule: web, via: push}";
+    let now = Recording::begin(CONFIG, 0).now();
+    let hour = Duration::from_secs(3600);
+    let (ended, running) = (now - hour, now + hour);
+    for (handoff, removed, losers) in [
+        (ended, &[FAY][..], &[][..]),
+        (ended, &[FAY, ROTATION], &[]),
+        (ended, &[FAY, DUTY], &["all"]),
+        (running, &[FAY], &["fay/push"]),
+        (running, &[FAY, ROTATION], &["fay/push"]),
+    ] {
+        let extensions = format!(
+            "channels: [{{name: push, ntfy_configs: [{{api_url: 'http://h/'}}]}}]
+people:
+{FAY}- {{name: gus, addresses: {{push: gus}}}}
+schedules:
+- name: web
+  location: UTC
+  fallback: all
+  rotations:
+{ROTATION}  - {{from: '{}', every: 1d, people: [gus]}}
+receivers:
+- {{name: all, webhook_configs: [{{url: 'http://h/'}}]}}
+- {{name: duty, {DUTY}}}",
+            &utc_millis(handoff)[..16]
+        );
+        let config = join_extensions(MAIN.as_bytes(), "more.yml", extensions.as_bytes());
+        let mut recording = Recording::begin(&String::from_utf8(config).expect("UTF-8"), 3 * 3600);
+        recording.at(60).fire(&PAGE).at(660).resolve(&PAGE).at(3 * 3600);
+        let directory = recording.stop();
+        let new = removed.iter().fold(extensions, |text, part| text.replace(part, ""));
+        fs::write(directory.path().join("new.yml"), MAIN).expect("a file");
+        fs::write(directory.path().join("more.yml"), new).expect("a file");
+        let files = ["what-if", "new.yml", "--config.extensions-file=more.yml", "--history=."];
+        let args = [&files[..], &["--since=4h", "--fail-if=dropped", "-ojson"]].concat();
+        let Output { code, out, err } = ctl(directory.path(), &args);
+        let losses = losers.iter().map(|name| json!({"name": name, "alerts": 1}));
+        assert_eq!(json_of(out.as_bytes())["losses"], Value::from_iter(losses), "{out}{err}");
+        assert_eq!(code, i32::from(!losers.is_empty()), "{out}{err}");
+        assert_eq!(out.contains("rotations have ended: fay"), handoff == ended, "{out}");
+    }
+}
+
+#[test]
+fn the_wait_of_a_call_for_its_phone_is_no_outage() {
+    let call = json!({"api_url": ANSWERS, "account_sid": "AC1", "auth_token": "test-token",
+        "from": "+15555550100", "to": ["+15555550101"], "mode": "call"});
+    let limit = json!({"notifications": 5, "per": "15m"});
+    let receivers = json!([{"name": "phone", "limit": limit, "twilio_configs": [call]}]);
+    let config = json!({"route": {"receiver": "phone"}, "receivers": receivers}).to_string();
+    let mut recording = Recording::begin_with(&config, 600, |config| config);
+    recording.at(60).fire(&PAGE).at(600);
+    let directory = recording.stop();
+    fs::write(directory.path().join("new.yml"), config).expect("a file");
+    let run = |args: &[&str]| ctl(directory.path(), &[args, &["--history=."]].concat()).success();
+    let out = run(&["what-if", "new.yml"]);
+    assert!(out.lines().any(|line| line.split_whitespace().take(3).eq(["phone", "1", "1"])));
+    assert!(!out.contains("outage"), "{out}");
+    let test = run(&["history", "test", "A"]);
+    assert!(test.contains("phone") && !test.contains("fails:"), "{test}");
 }
 
 /// A server checks the budget and the time limit between two steps.

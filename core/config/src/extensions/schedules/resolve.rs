@@ -10,7 +10,7 @@ use alloc::{
 
 use campana_client::schema::Warning;
 use campana_integrations::notice;
-use campana_model::on_call::{OnCallSchedule, OverrideError, Schedules, absence::Absences};
+use campana_model::on_call::{OnCallSchedule, OverrideError, Schedules};
 use campana_yaml::{Problem, decode::SourceLocation};
 
 use super::Sections;
@@ -64,10 +64,7 @@ impl Sections {
                 }
             }
         }
-        let absences = Vec::from_iter(all.iter().map(|schedule| Absences::of(schedule, &all)));
-        for (schedule, absences) in all.schedules.values_mut().zip(absences) {
-            schedule.absences = absences;
-        }
+        all.index_absences();
         self.intervals.values().for_each(|names| check_intervals(names, main, problems));
         if all.is_empty() {
             return all;

@@ -91,15 +91,16 @@ impl Responses {
 
     /// Records that an attempt which began `at` failed.
     pub(super) fn retrying(&mut self, target: &Target, at: Timestamp) {
-        let from = |delivered: Option<&Timestamp>| {
-            let after = delivered.filter(|it| **it < at).map_or(Timestamp::ZERO, |it| *it + TICK);
-            (at - LEAD).max(after.min(at - TICK))
-        };
         let slot = (target.receiver.clone(), target.integration.clone());
-        let since = from(self.delivered.get(&slot));
+        let since = failing_since(at, self.delivered.get(&slot));
         self.failing.entry(slot).or_insert(since);
+        self.delayed(target, at);
+    }
+
+    /// Records that one group's notification is held from `at` on. That alone is not an outage.
+    pub(super) fn delayed(&mut self, target: &Target, at: Timestamp) {
         if self.is_per_group {
-            let since = from(self.delivered_groups.get(target));
+            let since = failing_since(at, self.delivered_groups.get(target));
             self.failing_groups.entry(target.clone()).or_insert(since);
         }
     }
@@ -203,7 +204,36 @@ impl Responses {
     }
 }
 
+/// Returns the start of a failure that includes the flush of an attempt which began `at`, but not
+/// the notification that was last `delivered`.
+fn failing_since(at: Timestamp, delivered: Option<&Timestamp>) -> Timestamp {
+    let after = delivered.filter(|last| **last < at).map_or(Timestamp::ZERO, |last| *last + TICK);
+    (at - LEAD).max(after.min(at - TICK))
+}
+
 fn failure(target: &Target, from: Timestamp, until: Timestamp, is_final: bool) -> Failure {
     let Target { receiver, integration, group_key } = target.clone();
     Failure { receiver, integration, group_key: Some(group_key), from, until, is_final }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::detail::Detail;
+
+    const QUEUED_SAMPLE: &[u8] = b"\x1d\x05phone\x09twilio[0]\x02{}";
+
+    #[test]
+    fn a_queued_call_delays_its_group_in_a_replay_and_is_no_outage() {
+        let detail: Detail = postcard::from_bytes(QUEUED_SAMPLE).expect("a known detail");
+        let Detail::Queued(target) = detail else { panic!("{detail:?}") };
+        assert_eq!((&*target.receiver, &*target.group_key), ("phone", "{}"));
+        for is_per_group in [false, true] {
+            let mut responses = Responses::new(&RecordedHistory::read(Vec::new()));
+            responses.set_per_group(is_per_group);
+            responses.delayed(&target, Timestamp::from_parts(100, 0));
+            let (failures, outages, _) = responses.finish(Timestamp::from_parts(130, 0));
+            assert_eq!((failures.len(), outages.len()), (usize::from(is_per_group), 0));
+        }
+    }
 }
