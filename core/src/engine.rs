@@ -114,7 +114,7 @@ pub use campana_config::{
     settings::{Capability, Settings},
 };
 #[doc(hidden)]
-pub use campana_dispatch::notification_log::{Abandoned, forget_alerts};
+pub use campana_dispatch::notification_log::{Abandoned, forget_alerts, unexported_pages};
 #[doc(inline)]
 pub use campana_dispatch::pipeline::{Decision, Stage};
 #[doc(inline)]

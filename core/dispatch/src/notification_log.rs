@@ -22,6 +22,7 @@ mod relocate;
 mod renamed;
 mod returned;
 mod successor;
+mod unexported;
 
 use alloc::{
     collections::{BTreeMap, VecDeque},
@@ -43,6 +44,7 @@ pub use self::{
     reached::Reached,
     relocate::MovedPending,
     returned::ReturnedEntries,
+    unexported::unexported_pages,
 };
 pub(crate) use self::{
     inherit::is_same_integration,

@@ -16,10 +16,12 @@ use std::{
 
 use campana_base::event::{Event, Part};
 use campana_config::{Config, DEMO_LABEL, settings::Settings};
-use campana_core::engine::{Abandoned, Engine, Input, Start};
+use campana_core::engine::{Abandoned, Engine, Input, Start, unexported_pages};
 use campana_storage::persist::{self, Append, Recovery, Step};
 
-use crate::{files, history, log::Log, modes, pool::Pool, recovery, rollback, volume::Monitor};
+use crate::{
+    clock, files, history, log::Log, modes, pool::Pool, recovery, rollback, volume::Monitor,
+};
 
 /// The stack size of a thread that writes the journal.
 const WRITER_STACK: usize = 128 << 10;
@@ -111,6 +113,7 @@ pub fn export(log: &Log, settings: &Settings) -> Result<bool, Event> {
         save(name, &bytes)?;
         log.write(&Event::Exported { part, file: format!("{to}/{name}"), entries });
     }
+    unexported_pages(saved, clock::wall()).iter().for_each(|event| log.write(event));
     Ok(true)
 }
 

@@ -19,6 +19,7 @@ use campana_tests::{
     scenario::Behaviour,
     sink::Sink,
 };
+use serde_json::json;
 
 use crate::operations::wait;
 
@@ -357,8 +358,8 @@ fn an_acknowledgement_ends_for_the_alerts_that_ended_during_a_rollback() {
             expires_at = SystemTime::now() + Duration::from_secs(valid_seconds);
             post_until(server, name, expires_at);
             wait_count(&hook, 1);
-            let matcher = serde_json::json!({"name": "alertname", "value": name, "isRegex": false});
-            let body = serde_json::json!({"createdBy": name, "matchers": [matcher]});
+            let matcher = json!({"name": "alertname", "value": name, "isRegex": false});
+            let body = json!({"createdBy": name, "matchers": [matcher]});
             post(server, "/api/v2/acknowledgements", body.to_string().as_bytes());
         }
     });
@@ -462,6 +463,51 @@ fn moves(campana: &Path) {
     assert_eq!(sink.count(), 3, "no duplicate is sent");
 }
 
+#[test]
+fn an_export_names_the_pages_that_alertmanager_will_not_send() {
+    let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
+    let [up, down] = [(); 2].map(|()| Sink::open().expect("a free port"));
+    down.behave(Behaviour::Responds(500));
+    let receiver =
+        |name, sink: &Sink| json!({"name": name, "webhook_configs": [{"url": sink.url()}]});
+    let config = json!({
+        "route": {"receiver": "pager", "group_by": ["alertname"], "group_wait": "0s",
+            "routes": [{"matchers": ["alertname=Delivered"], "receiver": "chat"},
+                {"matchers": ["alertname=OnCall"], "receiver": "duty"}]},
+        "receivers": [receiver("chat", &up), receiver("pager", &down), {"name": "duty"}],
+    });
+    let rotation = json!({"from": "2020-01-06", "every": "1d", "people": ["ann"]});
+    let extensions = json!({
+        "people": [{"name": "ann", "via": {"push": "ann-push"}}],
+        "schedules": [{"name": "db", "location": "UTC", "fallback": "chat",
+            "rotations": [rotation]}],
+        "receivers": [receiver("ann-push", &down),
+            {"name": "duty", "on_call": {"schedule": "db", "via": "push"}}],
+    });
+    fs::write(directory.path().join("more.yml"), extensions.to_string()).expect("writable");
+    let launcher = Launcher::new(&campana, &directory).config(&config.to_string());
+    let mut server =
+        launcher.flags(["--dispatch.warm-up=0s", "--config.extensions-file=more.yml"]).start();
+    for name in ["Delivered", "Ended", "Firing", "OnCall"] {
+        post_until(&server, name, SystemTime::now() + Duration::from_hours(1));
+        let label = format!(r#""alertname":"{name}""#);
+        wait("the page is due", || {
+            let mut all = up.received().into_iter().chain(down.received());
+            all.any(|sent| String::from_utf8_lossy(&sent.body).contains(&label))
+        });
+    }
+    for name in ["Delivered", "Ended"] {
+        post_until(&server, name, SystemTime::now());
+    }
+    assert_eq!(server.stop(), Ok(0));
+    let export = ["--storage.path=data", "--storage.export=data"];
+    let output = Output::of(Command::new(&campana).current_dir(&directory).args(export));
+    let named = Vec::from_iter(output.err.lines().filter(|line| line.contains("will not send")));
+    assert_eq!((output.code, named.len()), (0, 2), "{output:?}");
+    assert!(named[0].contains("receiver=ann-push") && named[0].contains("OnCall"), "{named:?}");
+    assert!(named[1].contains("receiver=pager") && named[1].contains("Ended"), "{named:?}");
+}
+
 /// Creates a silence, and returns its ID.
 fn add_silence(program: &Program) -> String {
     post(program, "/api/v2/silences", SILENCE).split('"').nth(3).expect("an ID").to_owned()
@@ -482,7 +528,7 @@ fn post_until(program: &Program, name: &str, end: SystemTime) {
     let end = Timestamp::EPOCH + end.duration_since(UNIX_EPOCH).expect("after 1970");
     let mut ends_at = String::new();
     rfc3339::write_millis(&mut ends_at, Stamp::utc(end));
-    let body = serde_json::json!([{"labels": {"alertname": name}, "endsAt": ends_at}]);
+    let body = json!([{"labels": {"alertname": name}, "endsAt": ends_at}]);
     post(program, "/api/v2/alerts", body.to_string().as_bytes());
 }
 

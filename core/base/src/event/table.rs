@@ -184,6 +184,9 @@ events! {
     /// State was written in Alertmanager's format.
     Exported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Exported state for Alertmanager";
+    /// An export leaves out an undelivered page.
+    ExportDropsPage { receiver: String, integration: String, alert: String } => Warn, "nflog",
+        "Alertmanager will not send this undelivered page; notify its recipient yourself";
     /// Garbage collection begins.
     MaintenanceRunning { part: Part } => Debug, part.as_str(), "Running maintenance";
     /// Garbage collection and checkpoint are done.
