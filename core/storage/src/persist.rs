@@ -72,6 +72,9 @@ pub const CHECKPOINT_FILE: &str = "campana.checkpoint";
 /// The name of the file of rotated OAuth2 refresh tokens in the data directory. It is secret.
 pub const TOKENS_FILE: &str = "campana.tokens";
 
+/// The name of the empty file that exists if the data directory last ran with access rules.
+pub const ACCESS_MARKER_FILE: &str = "campana.access";
+
 /// The first bytes of every checkpoint.
 const MAGIC: &[u8; 8] = b"campana\n";
 /// Incremented whenever an older version could not read the body.

@@ -369,6 +369,9 @@ impl Site {
         if is_v2 && let Some(response) = self.origins.preflight(head, actor) {
             return Err(Response { handler, ..response });
         }
+        if let Some(response) = self.refuse_without_rules(head, &found) {
+            return Err(Response { handler, ..response });
+        }
         match found {
             Ok(target)
                 if target.endpoint == Endpoint::V2(Operation::Beat)

@@ -177,7 +177,11 @@ impl<'a, B: Backend> EventLoop<'a, B> {
         };
         let now = resources.clock.now();
         let deadline = engine.turn(now, next_input, &mut executor);
+        let had_rules = resources.access.has_rules();
         resources.access.update(engine.access_rules());
+        if resources.access.has_rules() != had_rules {
+            resources.journal.mark_access_rules(!had_rules, resources.log);
+        }
         pending.get_mut().reloads.drain(..).for_each(|(sender, it)| B::send_reply(sender, it));
         consolidator.poll(now.instant, deadline);
         let readers = std::mem::take(&mut pending.get_mut().views);

@@ -201,10 +201,21 @@ fn start(
         WebConfig::open(file, has_http2, clock, log).map_err(failed)
     });
     let mut web = web.transpose()?;
-    let is_protected =
-        config.access_rules().is_some() || web.as_ref().is_some_and(WebConfig::authenticates);
-    if is_protected && settings.is_clustered_by_default() {
-        log.write(&Event::GossipClosed {});
+    if storage::lacks_access_rules(&settings) {
+        log.write(&Event::AccessRulesMissing {});
+        Arc::make_mut(&mut settings).lacks_access_rules = true;
+    }
+    let listeners = bind(&settings)?;
+    let is_protected = config.access_rules().is_some()
+        || settings.lacks_access_rules
+        || web.as_ref().is_some_and(WebConfig::authenticates);
+    let is_local = listeners.iter().all(|(listener, _)| is_on_loopback(listener));
+    if (is_protected || is_local) && settings.is_clustered_by_default() {
+        log.write(&if is_protected {
+            Event::GossipClosed {}
+        } else {
+            Event::GossipClosedOnLoopback {}
+        });
         settings = Arc::new(Arc::unwrap_or_clone(settings).without_cluster());
     }
     if let Some(err) = config.gossip_bypass(&settings) {
@@ -214,7 +225,6 @@ fn start(
     if is_protected && settings.is_gossip_unprotected() {
         log.write(&Event::GossipUnprotected {});
     }
-    let listeners = bind(&settings)?;
     let (sockets, gossip) = gossip::open(&log, &settings)?.unzip();
     let external_url = external_url(&settings, &listeners)?;
     let seed = Seed(clock::seed().map_err(|e| startup_failed("/dev/urandom", &e))?);
@@ -279,6 +289,10 @@ fn bind(settings: &Settings) -> Result<Vec<(TcpListener, String)>, Event> {
     }
     let addresses = settings.web_listen_addresses().iter();
     addresses.map(|address| named(address, listen::bind(address))).collect()
+}
+
+fn is_on_loopback(listener: &TcpListener) -> bool {
+    listener.local_addr().is_ok_and(|address| address.ip().to_canonical().is_loopback())
 }
 
 fn external_url(

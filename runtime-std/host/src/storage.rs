@@ -17,7 +17,7 @@ use std::{
 use campana_base::event::{Event, Part};
 use campana_config::{Config, DEMO_LABEL, settings::Settings};
 use campana_core::engine::{Abandoned, Engine, Input, Start, unexported_pages};
-use campana_storage::persist::{self, Append, Recovery, Step};
+use campana_storage::persist::{self, ACCESS_MARKER_FILE, Append, Recovery, Step};
 
 use crate::{
     clock, files, history, log::Log, modes, pool::Pool, recovery, rollback, volume::Monitor,
@@ -26,7 +26,7 @@ use crate::{
 /// The stack size of a thread that writes the journal.
 const WRITER_STACK: usize = 128 << 10;
 
-/// How long shutdown waits for obsolete files to be removed.
+/// How long shutdown waits for obsolete files to be removed, and a reload for the access marker.
 const FINISH_WAIT: Duration = Duration::from_secs(1);
 
 /// Locks the data directory against other processes until it is dropped.
@@ -63,6 +63,9 @@ impl Opened {
         for step in steps {
             apply_step(directory, &step).map_err(failed)?;
         }
+        if settings.extensions_file().is_some() {
+            mark_access_rules(directory, start.config.access_rules().is_some(), log);
+        }
         if settings.config_file().is_some() || settings.extensions_file().is_some() {
             saved.alerts.retain(|alert| alert.labels.iter().all(|label| label != DEMO_LABEL));
         }
@@ -72,6 +75,27 @@ impl Opened {
         }
         start.abandoned = abandoned;
         Ok((start.with_saved(saved), lock))
+    }
+}
+
+/// Returns whether the data directory last ran with access rules, and their flag is missing.
+pub(crate) fn lacks_access_rules(settings: &Settings) -> bool {
+    let marker = Path::new(settings.storage_path()).join(ACCESS_MARKER_FILE);
+    settings.extensions_file().is_none() && !matches!(fs::exists(marker), Ok(false))
+}
+
+/// Records whether the data directory runs with access rules. A failure does not stop the server.
+fn mark_access_rules(directory: &Path, has_rules: bool, log: &Log) {
+    let marker = directory.join(ACCESS_MARKER_FILE);
+    let result = match (marker.exists(), has_rules) {
+        (false, true) => files::save(&directory.to_string_lossy(), ACCESS_MARKER_FILE, &[]),
+        (true, false) => {
+            fs::remove_file(&marker).map_err(|e| format!("remove {}: {e}", marker.display()))
+        }
+        _ => Ok(()),
+    };
+    if let Err(err) = result {
+        log.write(&Event::AccessMarkerFailed { err });
     }
 }
 
@@ -168,6 +192,8 @@ pub struct Writer {
 enum Job {
     Append(Append),
     Remove(String),
+    /// Record whether there are access rules.
+    MarkAccessRules(bool, Log),
     /// Signal when all earlier writes and removals are done.
     Finish(Sender<()>),
 }
@@ -228,6 +254,12 @@ impl Writer {
         self.put(Job::Remove(name));
     }
 
+    /// Records whether there are access rules, and waits as [`finish`](Self::finish) does.
+    pub(crate) fn mark_access_rules(&self, has_rules: bool, log: Log) {
+        self.put(Job::MarkAccessRules(has_rules, log));
+        self.finish();
+    }
+
     /// Waits until all queued writes and removals are done, with a timeout in case the disk hangs.
     pub fn finish(&self) {
         let (sender, done) = channel();
@@ -256,6 +288,9 @@ impl Shared {
                 (self.done)(Input::Appended(append.id, result));
             }
             Job::Finish(sender) => drop(sender.send(())),
+            Job::MarkAccessRules(has_rules, log) => {
+                mark_access_rules(&journal.directory, has_rules, &log);
+            }
             Job::Remove(name) => journal.remove(&name, self.volume.clone()),
         }
     }

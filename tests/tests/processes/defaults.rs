@@ -9,12 +9,13 @@ use std::{
     fs::{self, Permissions},
     os::unix::fs::{PermissionsExt as _, symlink},
     path::Path,
+    process::Command,
     time::{Duration, Instant, SystemTime},
 };
 
 use campana_config::default_text;
 use campana_tests::{
-    drivers::{Ctl, Launcher, Program, ctl},
+    drivers::{Ctl, Launcher, Output, Program, ctl},
     http::{self, Response},
     sink::Sink,
 };
@@ -29,10 +30,15 @@ campana_tests::on_both! {
     the_samples_of_the_demo_reach_no_real_receiver,
     others_have_no_access_to_the_data_directory,
     authentication_keeps_the_gossip_port_closed,
+    a_start_without_the_flag_of_the_access_rules_opens_nothing,
+    a_reload_decides_whether_the_flag_can_be_lost,
 }
 
 const MAIN: &str = "{route: {receiver: r}, receivers: [{name: r}]}";
 const EXTENSIONS_FLAG: &str = "--config.extensions-file=more.yml";
+const WITHOUT_CLUSTER_FLAGS: &str = r#"for word; do
+    shift; case $word in --cluster*) ;; *) set -- "$@" "$word" ;; esac
+done; exec "$@""#;
 
 fn write(directory: impl AsRef<Path>, name: &str, text: &str) {
     fs::write(directory.as_ref().join(name), text).expect("the directory is writable");
@@ -211,19 +217,83 @@ fn authentication_keeps_the_gossip_port_closed(executable: &Path) {
     write(&directory, "more.yml", "access: {anonymous: [admin]}");
     let hash = "$2y$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW";
     write(&directory, "web.yml", &format!("basic_auth_users: {{ann: {hash}}}"));
-    let without_cluster_flags = r#"for word; do shift; case $word in --cluster*) ;; *) set -- "$@" "$word" ;; esac; done
-        exec "$@""#;
-    for flag in [EXTENSIONS_FLAG, "--web.config.file=web.yml"] {
+    for flag in ["--web.config.file=web.yml", EXTENSIONS_FLAG] {
         let launcher = Launcher::new(executable, &directory).config(MAIN).flags([flag]);
         let status = |server: &Program| {
             let url = server.url().replace("://", "://ann:secret@");
             Ctl::new(&directory).server(&url).run(&["cluster", "show"]).success()
         };
-        let mut server = launcher.clone().script(without_cluster_flags).start();
+        let mut server = launcher.clone().script(WITHOUT_CLUSTER_FLAGS).start();
         assert!(status(&server).contains("disabled"), "{flag}");
-        server.wait_lines(&["Clustering is off", "--cluster.listen-address=0.0.0.0:9094"]);
+        server.wait_lines(&["requires authentication", "--cluster.listen-address=0.0.0.0:9094"]);
         assert_eq!(server.stop(), Ok(0));
         let member = launcher.gossip().flags(["--cluster.trusted-network"]);
         assert!(!status(&member.start()).contains("disabled"), "{flag}");
+    }
+}
+
+fn a_start_without_the_flag_of_the_access_rules_opens_nothing(executable: &Path) {
+    let (directory, sink) = (campana_tests::tempdir(), Sink::open().expect("a port"));
+    let lost = Launcher::new(executable, &directory).config(&paging(&sink.url()));
+    let lost = lost.flags(["--dispatch.warm-up=0s"]);
+    let complete = lost.clone().flags([EXTENSIONS_FLAG]);
+    write(&directory, "more.yml", "access: {anonymous: [health]}");
+    complete.start().kill();
+    assert_eq!(fs::read(directory.path().join("data/campana.access")).expect("it exists"), b"");
+
+    let mut server = lost.clone().script(WITHOUT_CLUSTER_FLAGS).start();
+    server.wait_lines(&["level=ERROR", "Restore --config.extensions-file"]);
+    server.wait_lines(&["Clustering is off", "requires authentication"]);
+    post_alert(&server, "A");
+    wait("the alert is notified", || sink.count() == 1);
+    for path in ["/-/healthy", "/-/ready", "/metrics"] {
+        assert_eq!(request(&server, "GET", path).status, 200, "{path}");
+    }
+    assert_eq!(request(&server, "POST", "//api/v2/alerts").status, 307);
+    for (method, path) in [
+        ("GET", "/"),
+        ("GET", "/api/v2/alerts"),
+        ("GET", "/api/v2/history/files"),
+        ("POST", "/api/v2/silences"),
+        ("POST", "/api/v2/heartbeats/job"),
+        ("POST", "/-/reload"),
+        ("GET", "/nowhere"),
+    ] {
+        let response = request(&server, method, path);
+        let text = response.text();
+        assert_eq!(response.status, 403, "{method} {path}");
+        assert!(text.contains("restore --config.extensions-file") && text.contains("with {}"));
+    }
+    assert_eq!(server.stop(), Ok(0));
+
+    // The refusals outlast a restart, and a member gossips without --cluster.trusted-network.
+    let mut member = lost.clone().gossip().start();
+    assert_eq!(request(&member, "GET", "/api/v2/silences").status, 403);
+    assert!(request(&member, "GET", "/metrics").text().contains("alertmanager_cluster_members 1"));
+    assert_eq!(member.stop(), Ok(0));
+    let export = ["--storage.path=data", "--storage.export=exported"];
+    Output::of(Command::new(executable).current_dir(&directory).args(export)).success();
+
+    write(&directory, "more.yml", "{}");
+    for launcher in [complete, lost] {
+        let mut server = launcher.start();
+        assert_eq!(request(&server, "GET", "/api/v2/silences").status, 200);
+        assert_eq!(server.stop(), Ok(0));
+    }
+}
+
+fn a_reload_decides_whether_the_flag_can_be_lost(executable: &Path) {
+    const RULES: &str = "access: {anonymous: [admin]}";
+    for (before, after, expected) in [("{}", RULES, 403), (RULES, "{}", 200)] {
+        let directory = campana_tests::tempdir();
+        let lost = Launcher::new(executable, &directory).config(MAIN);
+        write(&directory, "more.yml", before);
+        let mut server = lost.clone().flags([EXTENSIONS_FLAG]).start();
+        write(&directory, "more.yml", after);
+        assert_eq!(request(&server, "POST", "/-/reload").status, 200);
+        let marker = directory.path().join("data/campana.access");
+        wait("the change is on disk", || marker.exists() == (after == RULES));
+        server.kill();
+        assert_eq!(request(&lost.start(), "GET", "/api/v2/silences").status, expected);
     }
 }

@@ -375,9 +375,21 @@ events! {
     /// Peers on other hosts cannot reach the address that this instance advertises.
     AdvertiseUnroutable { address: String }
         => Warn, "cluster", "This instance advertises itself on an unroutable address";
+    /// The data directory last ran with access rules, and the flag of their file is missing.
+    AccessRulesMissing {} => Error, "web", "This data directory last ran with access rules, so \
+        only posts of alerts, health checks and metrics are served. Restore \
+        --config.extensions-file, or remove the rules on purpose by naming a file with {}";
+    /// The file that says whether the data directory runs with access rules was not updated.
+    AccessMarkerFailed { err: String } => Error, "web", "Recording whether there are access \
+        rules failed, so a start without --config.extensions-file would misjudge that; repair \
+        the disk and restart";
     /// The gossip port stays closed, because it would bypass the authentication of the web port.
     GossipClosed {} => Info, "cluster", "Clustering is off, because the server requires \
         authentication and has no --cluster.* flag. If it is a member of a cluster, set \
+        --cluster.listen-address=0.0.0.0:9094";
+    /// The gossip port stays closed, because other hosts cannot reach the web port either.
+    GossipClosedOnLoopback {} => Info, "cluster", "Clustering is off, because the server listens \
+        only on loopback and has no --cluster.* flag. If it is a member of a cluster, set \
         --cluster.listen-address=0.0.0.0:9094";
     /// The web port requires authentication, and the gossip port does not.
     GossipUnprotected {} => Warn, "cluster", "Any host that reaches the gossip port can read and \

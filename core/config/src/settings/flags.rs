@@ -121,6 +121,10 @@ macro_rules! table {
             /// Whether the file of `--cluster.tls-config` admits only verified clients.
             #[doc(hidden)]
             pub verifies_gossip_clients: bool,
+            /// Whether the data directory last ran with access rules, and
+            /// `--config.extensions-file` is missing.
+            #[doc(hidden)]
+            pub lacks_access_rules: bool,
         }
 
         impl Settings {
@@ -137,6 +141,7 @@ macro_rules! table {
                     wants_muted_in_nflog: false,
                     has_cluster_flags: false,
                     verifies_gossip_clients: false,
+                    lacks_access_rules: false,
                 }
             }
 
@@ -485,8 +490,8 @@ table! {
         CLUSTER_ADDRESS,
         set!(cluster.listen_address, Value::optional),
         Unrecorded,
-        "Address to gossip on. Empty: no clustering. A server with web authentication or access \
-         rules gossips only if it has any --cluster.* flag.",
+        "Address to gossip on. Empty: no clustering. A server with web authentication, access \
+         rules or only loopback web addresses gossips only if it has any --cluster.* flag.",
     ),
     flag(
         "cluster.advertise-address",

@@ -14,6 +14,11 @@ use super::{
 };
 use crate::ui::Page;
 
+/// Why a server refuses a request while the access rules of its last run are missing.
+const RULES_MISSING: &str = "this server last ran with access rules, and has started without \
+    their file; restore --config.extensions-file, or remove the rules on purpose by naming a file \
+    with {}";
+
 /// A request that the access rules refuse.
 #[derive(Clone, Debug)]
 pub struct Denial {
@@ -93,6 +98,24 @@ impl Site {
         let object = format!("{} {}", head.method, head.raw_path());
         let record = actor.audit("request", &object).ended(Outcome::Refused, &reason);
         Err(Box::new(Denial { response, record }))
+    }
+
+    /// Returns the refusal of a request if the access rules of the last run are missing. Alerts
+    /// must still arrive then, and the server must still be monitored.
+    pub(super) fn refuse_without_rules(
+        &self,
+        head: &Head<'_>,
+        target: &Result<Target<'_>, Response>,
+    ) -> Option<Response> {
+        let is_served = || match target {
+            Ok(Target { permission, .. }) => {
+                matches!(permission, Permission::Post | Permission::Health | Permission::Metrics)
+            }
+            // The client repeats its request with the corrected path.
+            Err(response) => response.status == 307,
+        };
+        (self.lacks_rules && !is_served())
+            .then(|| self.refuse(head, target.as_ref().ok(), 403, RULES_MISSING))
     }
 
     /// Redirects a browser that has signed in to the page that it came from, or to the alerts.

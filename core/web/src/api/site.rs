@@ -26,6 +26,8 @@ pub struct Site {
     pub(super) storage: String,
     /// Whether queries without an actor are served although there are access rules.
     pub(super) ignores_rules: bool,
+    /// Whether the access rules of the last run are missing, so that most requests are refused.
+    pub(super) lacks_rules: bool,
 }
 
 impl Site {
@@ -51,6 +53,7 @@ impl Site {
                 settings.storage_path.clone()
             },
             ignores_rules: false,
+            lacks_rules: settings.lacks_access_rules,
             build,
         }
     }

@@ -7,6 +7,7 @@ campana_tests::on_both! {
     access_rules_need_a_protected_gossip_port,
     a_reload_does_not_add_rules_that_gossip_bypasses,
     passwords_with_an_open_gossip_port_only_warn,
+    web_addresses_on_loopback_keep_the_gossip_port_closed,
 }
 
 const RULES: &str = "access: {anonymous: [admin]}";
@@ -88,4 +89,21 @@ fn passwords_with_an_open_gossip_port_only_warn(executable: &Path) {
         let is_warning = |line: &&String| line.contains("level=WARN") && names_both_ways(line);
         assert_eq!(log.iter().filter(is_warning).count(), warnings, "{log:#?}");
     }
+}
+
+fn web_addresses_on_loopback_keep_the_gossip_port_closed(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let addresses = ["--web.listen-address=127.0.0.1:0", "--web.listen-address=127.0.0.2:0"];
+    let launcher = Launcher::new(executable, &directory).config(MAIN).flags(addresses);
+    let is_off = |server: &Program| {
+        let status = Ctl::new(&directory).server(&server.url()).run(&["cluster", "show"]);
+        status.success().contains("disabled")
+    };
+    let mut server = launcher.clone().script(WITHOUT_CLUSTER_FLAGS).start();
+    assert!(is_off(&server));
+    server.wait_lines(&["only on loopback", "--cluster.listen-address=0.0.0.0:9094"]);
+    assert_eq!(server.stop(), Ok(0));
+    let member = launcher.gossip().start();
+    assert!(!is_off(&member));
+    assert!(!member.log().concat().contains("gossip port"), "there is no password to bypass");
 }
