@@ -51,8 +51,7 @@ use self::{
 };
 use crate::{context::Context, pipeline::Flush, state::StateRef};
 
-/// How often pages check whether this member has the state of its peers, and responders whether a
-/// peer has delivered them.
+/// How often pages check whether this member has the state of its peers.
 const PAGE_RECHECK: Duration = Duration::from_secs(1);
 
 /// The timers of acknowledgements, escalations, pages and heartbeats.
@@ -61,7 +60,7 @@ pub struct OnCall {
     escalator: Escalator,
     heartbeats: HeartbeatMonitor,
     pages: PageMonitor,
-    /// When the responders of 0.7.0 are next made into pages.
+    /// When the responders that 0.7.0 has stored are next made into pages.
     responders_at: Option<Instant>,
     /// Until when the checks of pages wait for the state of the peers.
     pages_wait_until: Instant,
@@ -225,10 +224,6 @@ impl OnCall {
             }
             (_, _, Content::Override(_)) => self.recheck(now.instant, records, config),
             (_, _, Content::HandPage(new)) => self.pages.set(&new.id, Timestamp::EPOCH),
-            // The records of one request are collected, since they make one page.
-            (_, _, Content::Responder(_)) => {
-                self.responders_at = earliest(self.responders_at, Some(now.instant + PAGE_RECHECK));
-            }
             (Id::AcknowledgedFiring(hash, _), ..) => {
                 self.escalator.recheck_soon(now.instant, *hash);
                 self.recheck_pages(records, &[*hash]);
@@ -407,10 +402,10 @@ impl OnCall {
         }
         self.pages_wait_until = now;
         if self.responders_at.take_if(|at| *at <= now).is_some() {
-            let is_waiting = responders::convert(cx);
+            responders::convert(cx);
             // After a lost disk, the senders post their alerts during the warm-up.
-            let warm_up_end = Some(cx.state.downtime.awaits_posts_until()).filter(|at| now < *at);
-            self.responders_at = if is_waiting { Some(now + PAGE_RECHECK) } else { warm_up_end };
+            self.responders_at =
+                Some(cx.state.downtime.awaits_posts_until()).filter(|at| now < *at);
         }
         self.pages.check_due(&cx.state, cx.records, count, &mut posts);
         posts

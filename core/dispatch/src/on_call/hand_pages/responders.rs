@@ -1,11 +1,10 @@
-//! Makes pages of the responders that 0.7.0 has stored or gossips.
+//! Makes pages of the responders that 0.7.0 has stored.
 //!
 //! A responder was one more recipient of somebody else's alert, with log entries under that alert's
 //! group keys. The responders of one request become one page without steps. Each member makes it
 //! under the same ID, and their versions merge.
 
 use alloc::{collections::BTreeMap, format, sync::Arc, vec::Vec};
-use core::time::Duration;
 
 use campana_base::{hash::xxh64, time::Timestamp};
 use campana_integrations::Incidents;
@@ -26,10 +25,6 @@ use crate::{
     context::Context,
     notification_log::{Cause, Change, group_key, group_key_of},
 };
-
-/// How long a member of 0.7.0 has to deliver a responder that it has just added, before this one
-/// makes a page of it and so sends it too.
-const DELIVERY_WAIT: Duration = Duration::from_secs(45);
 
 /// The author of a page whose request is no longer stored.
 const UNKNOWN_AUTHOR: &str = "unknown";
@@ -85,10 +80,9 @@ pub fn withdraw_pending(cx: &mut Context<'_>) {
     }
 }
 
-/// Makes pages of the responders whose alerts fire. Returns whether some must wait for a peer.
-pub(in crate::on_call) fn convert(cx: &mut Context<'_>) -> bool {
+/// Makes pages of the responders whose alerts fire.
+pub(in crate::on_call) fn convert(cx: &mut Context<'_>) {
     let now = cx.state.now.wall;
-    let mut is_waiting = false;
     for ((receiver, added_at), originals) in requests(cx) {
         let id = page_label::former_responder_id(added_at.as_nanos().cast_unsigned(), &receiver);
         let known = cx.records.hand_pages().get(&id).cloned();
@@ -123,22 +117,13 @@ pub(in crate::on_call) fn convert(cx: &mut Context<'_>) -> bool {
             let hash = copy.original.expect("it is a copy").hash;
             (copy, originals.iter().find(|entry| entry.nflog_hash == hash).expect("it was copied"))
         }));
-        let entries = delivered(cx, &page, &pairs, added_at);
-        if entries.is_empty()
-            && cx.has_peers()
-            && (added_at..added_at + DELIVERY_WAIT).contains(&now)
-        {
-            is_waiting = true;
-            continue;
-        }
-        for (key, entry) in entries {
+        for (key, entry) in delivered(cx, &page, &pairs, added_at) {
             cx.log.put(now, &key, entry, Change::Shared);
         }
         answer(cx, &page, &pairs, added_at);
         let page = known.map_or_else(|| page.clone(), |known| known.merge(&page));
         cx.records.write_hand_page(now, page);
     }
-    is_waiting
 }
 
 /// Returns the log entries of a page for the integrations that have got its originals as its

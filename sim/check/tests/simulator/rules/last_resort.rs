@@ -116,7 +116,17 @@ fn a_handoff_a_reload_or_a_restart_during_the_wait_does_not_lose_the_page() {
     test.until(1500.0);
     test.kill(0);
     test.start_at(1900.0, 0);
-    assert_eq!(woken(&mut test, HOUR), [2200]);
+    assert_eq!(woken(&mut test, HOUR), [2101]);
+}
+
+#[test]
+fn a_step_that_was_due_while_the_server_was_down_gets_its_chance_first() {
+    let mut test = failing(1, &[LEAD], &PEOPLE);
+    test.until(1500.0);
+    test.kill(0);
+    test.start_at(2400.0, 0);
+    assert_eq!(woken(&mut test, HOUR), [0; 0]);
+    assert_eq!(test.delivered("boss").len(), 1);
 }
 
 #[test]
