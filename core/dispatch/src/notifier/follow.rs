@@ -396,7 +396,7 @@ impl Notifier {
             self.reports.push_back(receipts::health_report(&key, None));
         }
         let Some(new) = new else { return };
-        let mut lost_at = new.has_reached_nobody().then_some(new.as_of);
+        let mut lost_at = new.has_failed().then_some(new.as_of);
         for (copy, _) in new.copies.iter().zip(&old.copies).filter(|(new, old)| new != old) {
             let Receipt::Failed(error) = &copy.receipt else { continue };
             let alerts = Vec::from_iter(known(cx, new));

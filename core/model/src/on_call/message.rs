@@ -168,9 +168,14 @@ impl Message {
         self.copies.iter().filter(|copy| matches!(copy.receipt, Receipt::Failed(_)))
     }
 
-    /// Returns whether every copy has failed, and no other recipient got the notification earlier.
+    /// Returns whether every copy has failed.
+    pub fn has_failed(&self) -> bool {
+        self.failed().count() == self.copies.len()
+    }
+
+    /// Returns whether it has failed, and no other recipient got the notification earlier.
     pub fn has_reached_nobody(&self) -> bool {
-        !self.is_follow_up && self.failed().count() == self.copies.len()
+        !self.is_follow_up && self.has_failed()
     }
 }
 

@@ -55,8 +55,10 @@ enum Step {
     /// A notification about an alert, to a receiver.
     Sends(&'static str, &'static str),
     PeerSends(&'static str, &'static str),
-    /// A failed receipt with this error, and the minute of a message that has reached nobody.
+    /// A failed receipt with this error, and the age in seconds of a message that has reached nobody.
     Misses(&'static str, Option<u64>),
+    /// Three members call, five seconds apart, and nobody answers. This one has that position.
+    MissesInTurn(u64),
     /// An alert has been firing since this minute.
     Restates(&'static str, u64),
     /// A reload without bob.
@@ -110,7 +112,7 @@ fn write(writer: &mut Writer, now: Timestamp, step: Step) {
             let now = now + Duration::from_secs(if is_own { 2 } else { 1 });
             writer.notified(now, &fields, [(hash(name), false)].into_iter());
         }
-        Step::Misses(error, sent) => {
+        Step::Misses(error, age) => {
             let fields = NotificationFields {
                 receiver: "ann-push",
                 integration: "webhook[0]",
@@ -118,9 +120,19 @@ fn write(writer: &mut Writer, now: Timestamp, step: Step) {
                 reason: "",
                 error,
                 attempts: 0,
-                took_us: sent.map_or(0, |minute| now.since(at(minute)).as_micros() as u64),
+                took_us: age.unwrap_or(0) * 1_000_000,
             };
             writer.notified(now, &fields, [(hash("A"), false)].into_iter());
+        }
+        Step::MissesInTurn(position) => {
+            let start = |turn: u64| now + Duration::from_secs(5 * turn);
+            for turn in 0..3 {
+                let call = if turn == position { Step::Sends } else { Step::PeerSends };
+                write(writer, start(turn), call("A", "ann-push"));
+            }
+            for turn in 0..3 {
+                write(writer, start(turn + 4), Step::Misses("1: busy", Some(20)));
+            }
         }
         Step::BobLeaves => writer.config(now, 0, &FILES.replace("name: bob,", "name: cem,")),
     }
@@ -216,9 +228,9 @@ fn members_count_each_missed_call_once() {
     let sender = [
         (10, Fires("A")),
         (11, Sends("A", "ann-push")),
-        (12, Misses("1: busy", Some(11))),
+        (12, Misses("1: busy", Some(60))),
         (13, Sends("A", "ann-push")),
-        (14, Misses("1: busy", Some(13))),
+        (14, Misses("1: busy", Some(60))),
         (15, Sends("A", "ann-push")),
         (16, Misses("2: busy", None)),
     ];
@@ -226,8 +238,8 @@ fn members_count_each_missed_call_once() {
         (10, Fires("A")),
         (11, PeerSends("A", "ann-push")),
         (13, PeerSends("A", "ann-push")),
-        (14, Misses("1: busy", Some(11))),
-        (14, Misses("1: busy", Some(13))),
+        (14, Misses("1: busy", Some(180))),
+        (14, Misses("1: busy", Some(60))),
         (15, PeerSends("A", "ann-push")),
         (17, Misses("2: busy", None)),
     ];
@@ -235,6 +247,16 @@ fn members_count_each_missed_call_once() {
         let report = report(&Vec::from_iter(steps.iter().map(|own| member(&[(0, 180, *own)]))));
         assert_eq!(rows(&report, "alerts", &["notifications", "failed"]), json!([[1, 3]]));
         assert_eq!(rows(&report, "people", &["person", "pages"]), json!([["ann", 1]]));
+    }
+}
+
+#[test]
+fn the_missed_call_of_an_absent_member_is_not_taken_for_the_next_one() {
+    use Step::*;
+    let history = |position| member(&[(0, 180, &[(10, Fires("A")), (11, MissesInTurn(position))])]);
+    for senders in [[0, 1], [1, 0], [0, 2], [2, 0], [1, 2], [2, 1]] {
+        let report = report(&senders.map(history));
+        assert_eq!(rows(&report, "alerts", &["notifications", "failed"]), json!([[0, 3]]));
     }
 }
 

@@ -79,7 +79,7 @@ pub struct Undelivered {
     pub error: String,
     /// Whether a peer has read the receipt, and has counted the failure.
     pub is_from_peer: bool,
-    /// The time of the message, if this receipt shows that it has reached nobody.
+    /// The time of the message, if this receipt shows that all its copies have failed.
     pub lost_at: Option<Timestamp>,
 }
 

@@ -16,6 +16,9 @@ use crate::history::{NotificationRecord, RecordedHistory};
 /// How far a peer's record may lie outside the sender's attempts, because their clocks differ.
 const SKEW_MAX: Duration = Duration::from_secs(60);
 
+/// How far it usually does at most.
+const SKEW_USUAL: Duration = Duration::from_secs(1);
+
 /// How far two members' records of a failed receipt may differ in the time of the message.
 const ROUNDING_MAX: Duration = Duration::from_millis(10);
 
@@ -37,31 +40,41 @@ type Target<'a> = (Cow<'a, str>, Cow<'a, str>, String);
 /// Returns each notification once.
 pub(super) fn merge(members: &[RecordedHistory]) -> Vec<Notification<'_>> {
     let mut by_target = BTreeMap::<Target<'_>, Vec<Notification<'_>>>::new();
-    for is_by_peer in [false, true] {
-        for (member, history) in members.iter().enumerate() {
-            for (at, record) in history.notifications() {
-                if record.is_by_peer() == is_by_peer {
-                    let known_to = Vec::from([member]);
-                    let new = Notification { at, history, record, known_to };
-                    add(by_target.entry(new.target()).or_default(), new, member);
-                }
-            }
-        }
+    let records = members.iter().enumerate().flat_map(|(member, history)| {
+        let new =
+            move |(at, record)| Notification { at, history, record, known_to: [member].into() };
+        history.notifications().map(new)
+    });
+    let (mut by_peers, own): (Vec<_>, Vec<_>) = records.partition(|new| new.record.is_by_peer());
+    for new in own {
+        add(by_target.entry(new.target()).or_default(), new);
+    }
+    // Close records join first, so that one of an absent member's notification cannot take their
+    // place.
+    by_peers.retain(|new| !join(by_target.entry(new.target()).or_default(), new, SKEW_USUAL));
+    for new in by_peers {
+        add(by_target.entry(new.target()).or_default(), new);
     }
     by_target.into_values().flatten().collect()
 }
 
 /// Adds a member's record to the notifications of its target, which are sorted by time.
-fn add<'a>(all: &mut Vec<Notification<'a>>, new: Notification<'a>, member: usize) {
-    let earliest = if new.record.attempts == 0 { new.began() - SKEW_MAX } else { new.at };
+fn add<'a>(all: &mut Vec<Notification<'a>>, new: Notification<'a>) {
+    if !join(all, &new, SKEW_MAX) {
+        all.insert(all.partition_point(|known| known.at <= new.at), new);
+    }
+}
+
+/// Notes a member's record at the notification that it is of. Returns whether there is one.
+fn join(all: &mut [Notification<'_>], new: &Notification<'_>, skew: Duration) -> bool {
+    let member = new.known_to[0];
+    let earliest = if new.record.attempts == 0 { new.began() - skew } else { new.at };
     let first = all.partition_point(|known| known.at < earliest);
     let candidates = all[first..].iter_mut().take(CANDIDATES_MAX);
     let candidates =
-        candidates.filter(|known| !known.known_to.contains(&member) && known.is_same(&new));
-    match candidates.min_by_key(|known| known.distance(new.at)) {
-        Some(same) => same.known_to.push(member),
-        None => all.insert(all.partition_point(|known| known.at <= new.at), new),
-    }
+        candidates.filter(|known| !known.known_to.contains(&member) && known.is_same(new, skew));
+    let same = candidates.min_by_key(|known| known.distance(new.at));
+    same.map(|same| same.known_to.push(member)).is_some()
 }
 
 impl<'a> Notification<'a> {
@@ -73,13 +86,13 @@ impl<'a> Notification<'a> {
     }
 
     /// Returns whether another member's record is of this notification.
-    fn is_same(&self, new: &Self) -> bool {
+    fn is_same(&self, new: &Notification<'_>, skew: Duration) -> bool {
         let (own, other) = (self.record, new.record);
         let apart = |one: Timestamp, other: Timestamp| one.since(other).max(other.since(one));
         if own.is_delivered() != other.is_delivered() {
             false
         } else if other.is_by_peer() {
-            self.distance(new.at) <= SKEW_MAX
+            self.distance(new.at) <= skew
         } else if other.attempts > 0 {
             // Two senders have sent two notifications, unless one history was given twice.
             self.at == new.at
@@ -87,7 +100,7 @@ impl<'a> Notification<'a> {
             false
         } else if own.took().is_zero() || other.took().is_zero() {
             // Only the receipt of a message that has reached nobody has the message's age.
-            apart(self.at, new.at) <= SKEW_MAX
+            apart(self.at, new.at) <= skew
         } else {
             apart(self.began(), new.began()) <= ROUNDING_MAX
         }
