@@ -24,7 +24,8 @@ pub(super) struct Leavers {
 
 impl Leavers {
     /// Finds the people of a recorded period who have no rotation or override left `now`, either in
-    /// the candidate or in the last recorded configuration that names them.
+    /// the candidate or in the last recorded configuration that names them. Somebody whose
+    /// schedule has no rotation left either has not handed over, and so is no leaver.
     pub(super) fn find(
         history: &RecordedHistory,
         period: Range<Timestamp>,
@@ -43,7 +44,8 @@ impl Leavers {
             for name in named.filter(|name| new.person(name).is_none()) {
                 let mut overrides = overrides.into_iter().flat_map(|all| all.iter());
                 let has_left = !overrides.any(|own| own.person == *name && now < own.ends_at)
-                    && !has_rotation(old, name, now);
+                    && !has_rotation(old, name, now)
+                    && has_successors(old, new, name, now);
                 let last = removed.entry(name.clone()).or_insert((part.end, has_left));
                 *last = (*last).max((part.end, has_left));
             }
@@ -73,6 +75,18 @@ fn has_rotation(schedules: &Schedules, person: &Arc<str>, now: Timestamp) -> boo
     schedules.iter().any(|schedule| {
         schedule.rotations.iter().enumerate().any(|(index, rotation)| {
             rotation.people.contains(person)
+                && schedule.end_of_rotation(index).is_none_or(|end| now < end)
+        })
+    })
+}
+
+/// Returns whether each of a person's `old` schedules has a `new` rotation that applies `now`,
+/// unless the schedule is gone.
+fn has_successors(old: &Schedules, new: &Schedules, person: &Arc<str>, now: Timestamp) -> bool {
+    let own = old.schedules.iter().filter(|(_, own)| own.members().contains(person));
+    own.filter_map(|(name, _)| new.get(name)).all(|schedule| {
+        schedule.rotations.iter().enumerate().any(|(index, rotation)| {
+            rotation.handoff(0) <= now
                 && schedule.end_of_rotation(index).is_none_or(|end| now < end)
         })
     })

@@ -152,10 +152,15 @@ fn a_removed_person_loses_pages_only_until_their_rotation_ends() {
     let now = Recording::begin(CONFIG, 0).now();
     let hour = Duration::from_secs(3600);
     let (ended, running) = (now - hour, now + hour);
+    let successor = |handoff| {
+        format!("  - {{from: '{}', every: 1d, people: [gus]}}\n", &utc_millis(handoff)[..16])
+    };
+    let current = successor(ended);
     for (handoff, removed, losers) in [
         (ended, &[FAY][..], &[][..]),
         (ended, &[FAY, ROTATION], &[]),
         (ended, &[FAY, DUTY], &["all"]),
+        (ended, &[FAY, ROTATION, &current], &["fay/push"]),
         (running, &[FAY], &["fay/push"]),
         (running, &[FAY, ROTATION], &["fay/push"]),
     ] {
@@ -168,11 +173,11 @@ schedules:
   location: UTC
   fallback: all
   rotations:
-{ROTATION}  - {{from: '{}', every: 1d, people: [gus]}}
+{ROTATION}{}  - {{from: 2199-01-06, every: 1d, people: [gus]}}
 receivers:
 - {{name: all, webhook_configs: [{{url: 'http://h/'}}]}}
 - {{name: duty, {DUTY}}}",
-            &utc_millis(handoff)[..16]
+            successor(handoff)
         );
         let config = join_extensions(MAIN.as_bytes(), "more.yml", extensions.as_bytes());
         let mut recording = Recording::begin(&String::from_utf8(config).expect("UTF-8"), 3 * 3600);
@@ -187,7 +192,7 @@ receivers:
         let losses = losers.iter().map(|name| json!({"name": name, "alerts": 1}));
         assert_eq!(json_of(out.as_bytes())["losses"], Value::from_iter(losses), "{out}{err}");
         assert_eq!(code, i32::from(!losers.is_empty()), "{out}{err}");
-        assert_eq!(out.contains("rotations have ended: fay"), handoff == ended, "{out}");
+        assert_eq!(out.contains("rotations have ended: fay"), losers != ["fay/push"], "{out}");
     }
 }
 
