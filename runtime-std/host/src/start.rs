@@ -194,6 +194,10 @@ fn start(
     let settings = validate::with_gossip_tls(with_default_config(settings))
         .map_err(|err| Event::ListenFailed { address: "--cluster.tls-config".into(), err })?;
     let mut settings = Arc::new(settings);
+    if storage::lacks_access_rules(&settings) {
+        log.write(&Event::AccessRulesMissing {});
+        Arc::make_mut(&mut settings).lacks_access_rules = true;
+    }
     let (config, watcher) = read_config(&log, &settings)?;
     let opened = storage::open(&settings, &config)?;
     let web = settings.web_config_file().as_ref().map(|file| {
@@ -201,10 +205,6 @@ fn start(
         WebConfig::open(file, has_http2, clock, log).map_err(failed)
     });
     let mut web = web.transpose()?;
-    if storage::lacks_access_rules(&settings) {
-        log.write(&Event::AccessRulesMissing {});
-        Arc::make_mut(&mut settings).lacks_access_rules = true;
-    }
     let listeners = bind(&settings)?;
     let is_protected = config.access_rules().is_some()
         || settings.lacks_access_rules

@@ -496,6 +496,10 @@ fn an_export_names_the_pages_that_alertmanager_will_not_send() {
             all.any(|sent| String::from_utf8_lossy(&sent.body).contains(&label))
         });
     }
+    post(&server, "/api/v2/alerts", br#"[{"labels": {"alertname": "Once"}}]"#);
+    wait("the single post is due", || {
+        down.received().iter().any(|sent| String::from_utf8_lossy(&sent.body).contains("Once"))
+    });
     for name in ["Delivered", "Ended"] {
         post_until(&server, name, SystemTime::now());
     }
@@ -503,9 +507,10 @@ fn an_export_names_the_pages_that_alertmanager_will_not_send() {
     let export = ["--storage.path=data", "--storage.export=data"];
     let output = Output::of(Command::new(&campana).current_dir(&directory).args(export));
     let named = Vec::from_iter(output.err.lines().filter(|line| line.contains("will not send")));
-    assert_eq!((output.code, named.len()), (0, 2), "{output:?}");
+    assert_eq!((output.code, named.len()), (0, 3), "{output:?}");
     assert!(named[0].contains("receiver=ann-push") && named[0].contains("OnCall"), "{named:?}");
     assert!(named[1].contains("receiver=pager") && named[1].contains("Ended"), "{named:?}");
+    assert!(named[2].contains("receiver=pager") && named[2].contains("Once"), "{named:?}");
 }
 
 /// Creates a silence, and returns its ID.

@@ -30,8 +30,8 @@ pub fn unexported_pages(mut saved: Saved, now: Timestamp) -> Vec<Event> {
         key.kind() == KeyKind::Group && receiver.is_none_or(|known| !known.groupings.is_empty())
     };
     let is_posted_again = |alert: &Alert| {
-        let labels = &alert.labels;
-        !alert.is_resolved(now) && !is_page(labels) && labels.get("alertname") != Some(ALERT_NAME)
+        let is_own = is_page(&alert.labels) || alert.labels.get("alertname") == Some(ALERT_NAME);
+        !is_own && !alert.timeout && !alert.is_resolved(now)
     };
     let alerts =
         BTreeMap::from_iter(saved.alerts.iter().map(|alert| (alert.labels.nflog_hash(), alert)));

@@ -3,7 +3,7 @@
 
 use std::{fs, net::Ipv4Addr, path::Path};
 
-use campana_config::{join_extensions, settings::Settings};
+use campana_config::{join_extensions, main_of_status_text, settings::Settings};
 use campana_core::engine::load_config;
 use campana_tests::{
     drivers::{Ctl, Launcher, ctl},
@@ -148,9 +148,10 @@ fn no_output_has_a_secret_and_only_admins_see_more(executable: &Path) {
     }
 
     let status: Value = serde_json::from_str(&get("/api/v2/status")).expect("JSON");
-    let [main, more] = ["original", "extensions"]
-        .map(|key| status["config"][key].as_str().expect("a text").as_bytes());
-    let printed = load_config(&join_extensions(main, "more", more), &Settings::default());
+    let [main, more] =
+        ["original", "extensions"].map(|key| status["config"][key].as_str().expect("a text"));
+    let joined = join_extensions(main_of_status_text(main).as_bytes(), "more", more.as_bytes());
+    let printed = load_config(&joined, &Settings::default());
     assert_eq!(printed.expect("it still loads").receivers.len(), receivers + 1);
     Ctl::new(&directory).server(&server.url()).run(&["config", "routes", "show"]).success();
 
