@@ -116,7 +116,7 @@ fn a_handoff_a_reload_or_a_restart_during_the_wait_does_not_lose_the_page() {
     test.until(1500.0);
     test.kill(0);
     test.start_at(1900.0, 0);
-    assert_eq!(woken(&mut test, HOUR), [2101]);
+    assert_eq!(woken(&mut test, HOUR), [2200]);
 }
 
 #[test]
@@ -127,6 +127,19 @@ fn a_step_that_was_due_while_the_server_was_down_gets_its_chance_first() {
     test.start_at(2400.0, 0);
     assert_eq!(woken(&mut test, HOUR), [0; 0]);
     assert_eq!(test.delivered("boss").len(), 1);
+}
+
+#[test]
+fn a_step_that_is_due_at_once_for_a_replacement_gets_its_chance_first() {
+    let mut test = started(1, &[LEAD]);
+    test.break_hosts(&PEOPLE);
+    let info = [json!({"alertname": "A", "instance": "a", "severity": "info"})];
+    test.post_labels(0, &info, 0.0, DAY);
+    test.until(2700.0);
+    test.post_labels(0, &info, 0.0, 2700.0);
+    test.post_at(2700.0, "A/b", 2700.0, DAY);
+    assert_eq!(woken(&mut test, 2.0 * HOUR), [0; 0]);
+    assert!(test.alerts("boss").iter().any(|alerts| alerts.contains("+A/b")));
 }
 
 #[test]

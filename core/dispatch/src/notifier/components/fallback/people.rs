@@ -94,14 +94,14 @@ impl List {
             let keys = keys_of(plain, group_key.clone());
             for key in keys.chain(list_keys(cx, step.receiver, group_key)) {
                 match pending.get(&key).filter(|own| has(&own.alerts, firing.hash)) {
-                    // It may have spared the fallback until a later round.
+                    // It has the same time as a person, and may have worked in an earlier round.
                     Some(failing) => failed_at = failed_at.max(failing.since),
                     None if has_got(cx, (firing, alert), &key) && follows(&key) => return None,
                     None => {}
                 }
             }
         }
-        Some(end_of(&round_at(failed_at)))
+        Some(end_of(&round_at(failed_at)).max(failed_at))
     }
 }
 
