@@ -55,7 +55,7 @@ enum Step {
     /// A notification about an alert, to a receiver.
     Sends(&'static str, &'static str),
     PeerSends(&'static str, &'static str),
-    /// A failed receipt with this error, and the age in seconds of a message that has reached nobody.
+    /// A failed receipt with this error, and the age in seconds of a message that reached nobody.
     Misses(&'static str, Option<u64>),
     /// Three members call, five seconds apart, and nobody answers. This one has that position.
     MissesInTurn(u64),
