@@ -5,8 +5,7 @@ use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use campana_base::time::Timestamp;
-use campana_model::alert::firing::SAME_POST_WITHIN;
-use campana_model::alert::firing::{Transition, Update};
+use campana_model::alert::firing::{SAME_POST_WITHIN, Transition, Update};
 
 /// The maximum number of first posts. Of further alerts, a what-if has only the recorded ends.
 const FIRST_POSTS_MAX: usize = 20_000;
