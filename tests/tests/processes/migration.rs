@@ -473,6 +473,7 @@ fn an_export_names_the_pages_that_alertmanager_will_not_send() {
     let config = json!({
         "route": {"receiver": "pager", "group_by": ["alertname"], "group_wait": "0s",
             "routes": [{"matchers": ["alertname=Delivered"], "receiver": "chat"},
+                {"matchers": ["alertname=Stepped"], "receiver": "chat"},
                 {"matchers": ["alertname=OnCall"], "receiver": "duty"}]},
         "receivers": [receiver("chat", &up), receiver("pager", &down), {"name": "duty"}],
     });
@@ -483,6 +484,8 @@ fn an_export_names_the_pages_that_alertmanager_will_not_send() {
             "rotations": [rotation]}],
         "receivers": [receiver("ann-push", &down),
             {"name": "duty", "on_call": {"schedule": "db", "via": "push"}}],
+        "escalations": [{"receiver": "chat", "matchers": ["alertname=Stepped"],
+            "steps": [{"after": "1s", "receiver": "pager"}]}],
     });
     fs::write(directory.path().join("more.yml"), extensions.to_string()).expect("writable");
     let launcher = Launcher::new(&campana, &directory).config(&config.to_string());
@@ -497,9 +500,12 @@ fn an_export_names_the_pages_that_alertmanager_will_not_send() {
         });
     }
     post(&server, "/api/v2/alerts", br#"[{"labels": {"alertname": "Once"}}]"#);
-    wait("the single post is due", || {
-        down.received().iter().any(|sent| String::from_utf8_lossy(&sent.body).contains("Once"))
-    });
+    post_until(&server, "Stepped", SystemTime::now() + Duration::from_hours(1));
+    for name in ["Once", "Stepped"] {
+        wait("the page is due", || {
+            down.received().iter().any(|sent| String::from_utf8_lossy(&sent.body).contains(name))
+        });
+    }
     for name in ["Delivered", "Ended"] {
         post_until(&server, name, SystemTime::now());
     }
@@ -507,10 +513,11 @@ fn an_export_names_the_pages_that_alertmanager_will_not_send() {
     let export = ["--storage.path=data", "--storage.export=data"];
     let output = Output::of(Command::new(&campana).current_dir(&directory).args(export));
     let named = Vec::from_iter(output.err.lines().filter(|line| line.contains("will not send")));
-    assert_eq!((output.code, named.len()), (0, 3), "{output:?}");
+    assert_eq!((output.code, named.len()), (0, 4), "{output:?}");
     assert!(named[0].contains("receiver=ann-push") && named[0].contains("OnCall"), "{named:?}");
     assert!(named[1].contains("receiver=pager") && named[1].contains("Ended"), "{named:?}");
     assert!(named[2].contains("receiver=pager") && named[2].contains("Once"), "{named:?}");
+    assert!(named[3].contains("receiver=pager") && named[3].contains("Stepped"), "{named:?}");
 }
 
 /// Creates a silence, and returns its ID.

@@ -14,7 +14,7 @@ use campana_labels::Labels;
 use campana_model::{
     alert::Alert,
     nflog::{Key, KeyKind, codec},
-    on_call::heartbeat::ALERT_NAME,
+    on_call::{heartbeat::ALERT_NAME, record::Id},
     page_label::is_page,
 };
 use campana_storage::persist::Saved;
@@ -28,6 +28,17 @@ pub fn unexported_pages(mut saved: Saved, now: Timestamp) -> Vec<Event> {
     let is_routed = |key: &Key| {
         let receiver = config.as_ref().and_then(|known| known.outline.receivers.get(&key.receiver));
         key.kind() == KeyKind::Group && receiver.is_none_or(|known| !known.groupings.is_empty())
+    };
+    let mut counting = BTreeMap::<u64, BTreeSet<_>>::new();
+    for (key, _) in &saved.nflog {
+        if let Some(Id::Count(hash, source)) = Id::decode(key) {
+            counting.entry(hash).or_default().insert(source);
+        }
+    }
+    // A receiver with routes for other alerts can have this one from another receiver's steps.
+    let may_be_step = |key: &Key, alert: &Alert| {
+        let sources = counting.get(&alert.labels.nflog_hash());
+        sources.is_some_and(|sources| !sources.contains(&key.receiver))
     };
     let is_posted_again = |alert: &Alert| {
         let is_own = is_page(&alert.labels) || alert.labels.get("alertname") == Some(ALERT_NAME);
@@ -47,7 +58,9 @@ pub fn unexported_pages(mut saved: Saved, now: Timestamp) -> Vec<Event> {
         let (entry, pending) = codec::decode_stored(record, false);
         let pending = pending.iter().flat_map(|pending| &*pending.alerts);
         let pending = pending.filter_map(|hash| alerts.get(hash));
-        let dropped = pending.filter(|alert| !is_routed(&key) || !is_posted_again(alert));
+        let dropped = pending.filter(|alert| {
+            !is_routed(&key) || may_be_step(&key, alert) || !is_posted_again(alert)
+        });
         // The entry lists the alerts that only some recipients lack as delivered.
         let deferred = entry.iter().flat_map(|entry| &entry.notes().deferred);
         let deferred = deferred.flat_map(|recipient| &recipient.pending);
